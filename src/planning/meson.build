@@ -12,6 +12,7 @@ planning = declare_dependency(
     'outcome.c',
     'overdue.c',
     'replaced.c',
+    'picture.c',
     'replan.c',
     'replan_trace.c',
     'reservations.c',
@@ -24,7 +25,7 @@ planning = declare_dependency(
     include_directories: inc, dependencies: planning_needs),
   include_directories: inc, dependencies: planning_needs)
 
-foreach t : ['batch', 'deferring', 'guard', 'held_back', 'reservations', 'shortage', 'throttle', 'unplaced']
+foreach t : ['batch', 'deferring', 'guard', 'held_back', 'picture', 'reservations', 'shortage', 'throttle', 'unplaced']
   test('planning/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [planning, store_mem, cmocka]), suite: 'unit')
 endforeach

@@ -7,6 +7,7 @@
 #include "planning/deferring.h"
 #include "planning/entries.h"
 #include "planning/loss_check.h"
+#include "planning/picture.h"
 #include "planning/replaced.h"
 #include "planning/replan_trace.h"
 #include "planning/restore_hold.h"
@@ -147,96 +148,11 @@ static bool refresh_peers(struct replanner *r, struct err *err)
 
 /* ---- the view after what was reported and what is due ------------------------- */
 
-struct picture {
-	struct copy *copies; /* sorted by peer_no */
-	size_t n_copies;
-	const struct copy **reported; /* of the item, those that told something new */
-	size_t n_reported;
-	const struct fact *facts; /* that the pass adds */
-	size_t n_facts;
-	bool expired;  /* one of them ends a request whose expiry has passed */
-	uint64_t seen; /* the highest version of a copy */
-	struct wanted_request *requests;
-	size_t n_requests;
-	int64_t pending;       /* a replaced one is looked at again by then; 0 = none */
-	bool doubted;          /* somebody asked to try again, or a node may hold the wrong mode */
-	uint32_t *pinned_late; /* as in struct reconcile_view */
-	size_t n_pinned_late;
-};
-
-static struct copy *copy_of(struct picture *p, uint32_t peer_no)
-{
-	size_t i = 0;
-
-	while (i < p->n_copies && p->copies[i].peer_no < peer_no)
-		i++;
-	if (i < p->n_copies && p->copies[i].peer_no == peer_no)
-		return &p->copies[i];
-	memmove(&p->copies[i + 1], &p->copies[i], (p->n_copies - i) * sizeof(p->copies[0]));
-	p->copies[i] = (struct copy){ .peer_no = peer_no };
-	p->n_copies++;
-	return &p->copies[i];
-}
-
-/* A row that was removed by a clock that was ahead leaves a tombstone with that time.  A report below it
- * would never be stored, so the pass would write it again and again. */
-static const struct copy *above_tombstone(const struct copy *report, const struct cid_view *view,
-					  struct arena *mem)
-{
-	struct copy *raised;
-
-	if (report->stamp > view->floor)
-		return report;
-	for (size_t i = 0; i < view->n_copies; i++)
-		if (view->copies[i].peer_no == report->peer_no)
-			return report;
-	raised = arena_new_of(mem, struct copy);
-	*raised = *report;
-	copy_restamp(raised, view->next);
-	return raised;
-}
-
-/* A report that has lost to a newer one may still be true, if it tells of a pin for an earlier order. */
-static void note_late_report(struct picture *p, const struct copy *report, const struct copy *copy)
-{
-	struct copy late = { .peer_no = copy->peer_no, .gen = copy->gen };
-
-	(void)copy_merge(&late, report);
-	if (!copy_status(&late).was_complete || copy_status(&late).report >= REPORT_CURRENT)
-		return;
-	p->pinned_late[p->n_pinned_late++] = report->peer_no;
-	/* That pin may have been recursive, and then has replaced the direct one. */
-	p->doubted |= copy->desired && copy->mode == PIN_DIRECT;
-}
-
-static void take_in_reports(struct picture *p, const struct cid_view *view,
-			    const struct replan_item *item, struct arena *mem)
-{
-	p->copies = arena_new_array(mem, struct copy, view->n_copies + item->n_observed);
-	p->reported = arena_new_array(mem, const struct copy *, item->n_observed);
-	p->pinned_late = arena_new_array(mem, uint32_t, item->n_observed);
-	p->n_copies = view->n_copies;
-	if (view->n_copies > 0)
-		memcpy(p->copies, view->copies, view->n_copies * sizeof(p->copies[0]));
-	for (size_t i = 0; i < item->n_observed; i++) {
-		const struct copy *report = above_tombstone(&item->observed[i], view, mem);
-		struct copy *copy = copy_of(p, report->peer_no);
-
-		if (copy_merge(copy, report))
-			p->reported[p->n_reported++] = report;
-		else
-			note_late_report(p, report, copy);
-	}
-	for (size_t i = 0; i < p->n_copies; i++)
-		if (copy_version(&p->copies[i]) > p->seen)
-			p->seen = copy_version(&p->copies[i]);
-}
-
 static bool look_at(struct replanner *r, const struct cid_view *view,
 		    const struct replan_item *item, int64_t now_us, struct arena *mem,
 		    struct picture *p, struct err *err)
 {
-	take_in_reports(p, view, item, mem);
+	picture_take_reports(p, view, item, mem);
 	for (size_t i = 0; i < item->n_woken; i++)
 		p->doubted |= item->woken[i].cause == WAKE_RETRY;
 	return wanted_requests(r->options.store, view, now_us, mem, &p->requests, &p->n_requests,
