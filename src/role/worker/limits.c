@@ -101,11 +101,18 @@ void limits_measured(struct node *node)
 	limits->measured = limits->asked;
 	limits->has_news = true;
 	if (node->disk_full && node->used_bytes > limits->full_at) {
+		if (limits->full_at == 0 && limits->full_for_us < US_PER_DAY)
+			limits->full_for_us = 2 * limits->full_for_us + US_PER_H;
 		limits->full_at = node->used_bytes;
-		limits->full_until = node_mono_us(node) + US_PER_DAY;
-	} else if (node->used_bytes > limits->full_at || node_mono_us(node) > limits->full_until) {
-		limits->full_at = 0;
 	}
+	if (node->disk_full)
+		limits->full_until = node_mono_us(node) + limits->full_for_us;
+	else if (limits->full_at > 0 &&
+		 node->used_bytes >=
+			 limits->full_at) /* the disk has grown, or other files have gone */
+		limits->full_at = limits->full_for_us = 0;
+	else if (node_mono_us(node) > limits->full_until)
+		limits->full_at = 0;
 	for (struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
 		if (is_online_fetch(t))
 			partial_measured(node, t);

@@ -21,6 +21,7 @@ struct node_limits {
 	bool has_news;      /* a fetch has advanced, or the node was measured */
 	uint64_t full_at;   /* as in struct node_room */
 	int64_t full_until; /* mono; when that is forgotten, because the disk may have grown */
+	int64_t full_for_us; /* the last such time span; it doubles each time that the disk fills again */
 	int64_t ask_at; /* mono; no allowance is asked for earlier, because the last call has failed */
 	bool may_have_limited; /* tasks that wait for a limit to be raised */
 	int64_t resume_at;     /* mono; of their next check */

@@ -126,6 +126,9 @@ static void a_disk_below_storage_max_is_not_filled_again(void **state UNUSED)
 	collect(r, false);
 	roles_run(r, 10 * US_PER_MIN);
 	assert_int_equal(stored_bytes(r, 1), 0);
+	fake_kubo_knobs(r->fake, 0)->capacity_bytes = 200 * MB;
+	roles_run(r, US_PER_H);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 1);
 }
 
 static void the_largest_gives_way_on_a_node_that_stays_nearly_full(void **state UNUSED)
