@@ -56,8 +56,8 @@ class WithProvider(OnKubo):
         self.p.cli("peer", "gc", node.id, *flags)
         until(lambda: self.runs() > before, "the node has collected")
 
-    def errors(self, pin, key=None):
-        copies = self.p.ask("GET", f"/v1/pins/{pin}", key=key).json.get("copies", [])
+    def errors(self, pin, owner="admin"):
+        copies = self.p.ask("GET", f"/v1/pins/{pin}", owner=owner).json.get("copies", [])
         return " ".join(copy.get("error", "") for copy in copies).strip()
 
 
@@ -99,7 +99,7 @@ class SmallDisks(WithProvider):
         pin = p.pin(self.large, self.key)
         until(lambda: p.status(pin, self.key) == "failed", "the pin has failed")
         stays(lambda: sum(used(node) > 2 * MB for node in self.own) == 1, "one node has tried it", 3)
-        until(lambda: re.search(f"at least .* MiB, {why}", self.errors(pin, self.key)), "the pin says why")
+        until(lambda: re.search(f"at least .* MiB, {why}", self.errors(pin, "acme")), "the pin says why")
         add(p, os.urandom(1000), "--wait")
         self.collect(max(self.own, key=used))
         stays(lambda: max(map(used, self.own)) < 2 * MB, "no disk fills again", 6)
