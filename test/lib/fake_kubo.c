@@ -415,8 +415,9 @@ const struct kubo_pin *fake_kubo_pin_at(struct fake_kubo *fake, unsigned node, u
 bool fake_kubo_has(struct fake_kubo *fake, unsigned node, const char *cid)
 {
 	const struct item *item = fake_node_item(settled_node(fake, node), cid);
+	const bool is_pinned_root = item->arrived > 0 && fake_kubo_pin(fake, node, cid);
 
-	return item->local && item->damage == FAKE_WHOLE;
+	return (item->local || is_pinned_root) && item->damage == FAKE_WHOLE;
 }
 
 const struct fake_kubo_seen *fake_kubo_seen(struct fake_kubo *fake, unsigned node)

@@ -132,7 +132,7 @@ const struct kubo_pin *fake_kubo_anchor(struct fake_kubo *fake, unsigned node, c
 const struct kubo_pin *fake_kubo_pin(struct fake_kubo *fake, unsigned node, const char *cid);
 unsigned fake_kubo_n_pins(struct fake_kubo *fake, unsigned node);
 const struct kubo_pin *fake_kubo_pin_at(struct fake_kubo *fake, unsigned node, unsigned i);
-/* All blocks of the DAG are there and intact, pinned or not. */
+/* All blocks of the DAG are there and intact, pinned or not; of large content, or those of its pin. */
 bool fake_kubo_has(struct fake_kubo *fake, unsigned node, const char *cid);
 
 struct fake_kubo_seen { /* what reached a node so far */

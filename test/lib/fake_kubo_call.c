@@ -162,7 +162,7 @@ static bool receive_blocks(struct call *call, struct item *item, struct content 
 	const uint64_t provided = c.blocks - (c.gap == FAKE_GAP_MISSING);
 	uint64_t n;
 
-	if (item->fetch_us <= 0)
+	if (item->fetch_us <= 0 || node_of(call)->knobs.hang)
 		return true;
 	n = c.blocks * FAKE_KUBO_REPORT_US / (uint64_t)item->fetch_us;
 	for (n = n > 0 ? n : 1; n > 0 && item->arrived < provided; n--) {
@@ -339,8 +339,11 @@ static void run_stat(struct call *call, int64_t now_us)
 static void run_export(struct call *call, int64_t now_us)
 {
 	struct item *item = fake_node_block(node_of(call), call->op.cid);
-	const uint64_t size = content_of(&call->client->fake->contents, item->cid).size_bytes;
-	const bool missing = !item->local || item->damage == FAKE_MISSING;
+	const uint64_t size =
+		item->arrived > 0 ? 0
+				  : content_of(&call->client->fake->contents, item->cid).size_bytes;
+	const bool is_root_of_part = item->arrived > 0 && strcmp(item->cid, call->op.cid) != 0;
+	const bool missing = (!item->local && !is_root_of_part) || item->damage == FAKE_MISSING;
 
 	node_of(call)->seen.rate = call->op.bytes_per_s;
 	call->done.check.block = call->op.cid;
@@ -349,8 +352,7 @@ static void run_export(struct call *call, int64_t now_us)
 	} else if (item->damage == FAKE_UNDECODABLE) {
 		answer(call, KUBO_UNKNOWN, 200, "unexpected content after end of cbor object",
 		       now_us);
-	} else if (!item->local && item->arrived > 0 && strcmp(item->cid, call->op.cid) != 0) {
-		answer_ok(call, now_us); /* the root block of unfinished content */
+
 	} else if (missing && !call->op.online) {
 		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
 	} else if (missing && item->fetch_us < 0) {
@@ -359,7 +361,7 @@ static void run_export(struct call *call, int64_t now_us)
 	} else if (missing && node_of(call)->knobs.disk_full) {
 		answer(call, KUBO_DISK_FULL, 500, "no space left on device", now_us);
 	} else {
-		item->local = true;
+		item->local |= !is_root_of_part;
 		item->damage = FAKE_WHOLE;
 		call->done.check = (struct kubo_check){ size };
 		call->give_up_us = INT64_MAX;

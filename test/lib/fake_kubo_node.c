@@ -171,6 +171,8 @@ uint64_t fake_node_collect(struct fake_node *node, const struct cid_set *content
 		if (item->in_mfs)
 			continue;
 		blocks += item->arrived;
+		if (item->arrived > 0 && !fake_node_pin(node, item->cid))
+			item->damage = FAKE_WHOLE;
 		item->arrived =
 			item->arrived > 0 && fake_node_pin(node, item->cid); /* a direct one */
 		if (!item->local || item->fetch_us == FAKE_KUBO_LOCAL ||

@@ -715,6 +715,11 @@ static bool check_store(struct sim *sim, struct store *store, struct arena *mem,
 
 	if (!see_peers(sim, store, mem, &peers, err))
 		return false;
+	for (unsigned c = 0; sim->quota > 0 && c < SIM_CIDS; c++)
+		if (!read_truth(sim, store, c, mem, &truths[c], err))
+			return false;
+	if (sim->quota > 0)
+		sim_check_quota(sim, truths, peers.peer_no);
 	for (unsigned c = 0; c < SIM_CIDS; c++)
 		if (!check_cid(sim, store, &peers, c, mem, &truths[c], err))
 			return false;

@@ -97,6 +97,7 @@ void sim_note_report(struct sim *sim, const struct bus_msg *report)
 
 	if (c == SIM_CIDS || report->peer_no < 1 || report->peer_no > SIM_NODES)
 		return;
+	sim_check_limit_report(sim, report);
 	removed = &sim->removed_gen[c][report->peer_no - 1];
 	if (!copy->desired && copy_settled(copy) && copy->gen > *removed)
 		*removed = copy->gen;

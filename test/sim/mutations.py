@@ -166,6 +166,12 @@ MUTATIONS = {
     "excess": ("R14: copies beyond every maximum stay", "src/reconcile/reconcile.c", "give_up_excess(s);", ""),
     "fallback": ("R14: copies outside a request's zones are charged only below its minimum", "src/store/fallback.c",
                  "return own.pinned >= most_copies(r);", "return (int32_t)own.pinned >= r->revision->rf_min;"),
+    "room": ("R20: a fetch goes on past its node's room", "src/role/worker/limits.c",
+             "room_stops(room, &fetch) ||", "(room_stops(room, &fetch) && false) ||"),
+    "allowance": ("R20: the first owner's quota limits every pin of a CID", "src/service/allowance.c",
+                  "i < n && out->bytes < needed;", "i < n && out->bytes < needed && last_owner.len == 0;"),
+    "repair-quota": ("R20: the quota also limits content that was complete", "src/service/allowance.c",
+                     "was_large |= use.had_content &&", "was_large |= false &&"),
     "floor": ("derived rows of a larger view are dated no higher", "src/store/derive.c",
               "return top.version == version && top.n == 1;", "return top.version >= version;"),
 }

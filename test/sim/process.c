@@ -292,6 +292,7 @@ bool sim_open_server(struct process *p, struct err *err)
 	p->watch = peer_watch_new(&health_policy, &p->clock);
 	p->reservations = reservations_new(p->store, &p->clock);
 	p->cluster = p->wire.server = cluster_new(p->store, &p->clock, p->watch, p->instance);
+	cluster_set_default_quota(p->cluster, p->sim->quota);
 	p->wire.docs = (struct documents){ p->store, &p->clock };
 	return true;
 }

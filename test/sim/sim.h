@@ -151,6 +151,7 @@ struct sim_shape {   /* what kind of world it is */
 	bool rots;      /* and workers scrub */
 	bool unnoticed; /* but not before the faults have stopped */
 	bool dies;      /* one node, for good */
+	bool limited;   /* see limits.c */
 	bool combined;  /* half of the users call the cores, which then plan from memory */
 };
 
@@ -216,6 +217,7 @@ struct sim {
 	unsigned next_instance;
 	struct cid cids[SIM_CIDS];
 	char texts[SIM_CIDS][CID_TEXT_MAX];
+	uint64_t quota; /* of the first owner, for its fetches; 0: none */
 	bool unfetchable[SIM_CIDS];
 	enum known denied[SIM_CIDS];
 	bool own[SIM_CIDS][SIM_NODES]; /* pins that a user of the node made himself */
@@ -333,6 +335,17 @@ void sim_check_deleted(struct sim *sim, const struct wish *w);
 
 /* Has every plan checked against rule R15, in this world (check_tenants.c). */
 void sim_watch_plans(struct sim *sim);
+
+/* ---- large content and its limits (limits.c) ---- */
+/* Makes three CIDs large, and gives the nodes a StorageMax and the first owner a quota. */
+void sim_make_limits(struct sim *sim);
+/* The node is within its limit. */
+void sim_check_room(struct sim *sim, unsigned node);
+/* No limit refuses a lost pin whose blocks are all there. */
+void sim_check_limit_report(struct sim *sim, const struct bus_msg *report);
+/* The quota stops only first fetches of its owner.  Once that holds, it is lifted. */
+void sim_check_quota(struct sim *sim, const struct truth *truths,
+		     const uint32_t peer_nos[SIM_NODES]);
 
 /* ---- lost+found (check_found.c) ---- */
 /* Finds the pins that the restored `store` does not explain. */

@@ -63,6 +63,8 @@ static bool sim_next(struct kubo *kubo, int64_t until_mono_us, struct kubo_done 
 	sim_yield(k->process->sim);
 	if (k->process->killed || !kubo_next(k->fake, until_mono_us, out))
 		return false;
+	if (out->kind == KUBO_PIN_ADD || out->kind == KUBO_REPO_STAT)
+		sim_check_room(k->process->sim, k->world_node[out->node]);
 	if (out->kind == KUBO_DAG_EXPORT && out->outcome == KUBO_OK)
 		sim_read_done(k->process->sim, k->world_node[out->node], out->id);
 	return true;

@@ -42,6 +42,7 @@ struct sim_shape sim_some_shape(struct sim *sim)
 	shape.rots = rand_below(r, 2);
 	shape.unnoticed = shape.rots && sim->seed % 2 == 1;
 	shape.dies = rand_below(r, 4) == 0;
+	shape.limited = sim->seed % 7 < 2;
 	shape.combined = sim->seed % 3 != 0;
 	return shape;
 }
@@ -80,6 +81,8 @@ void sim_make_content(struct sim *sim)
 	}
 	if (!sim->scenario && sim->seed % 5 >= 3)
 		sim_provide_root(sim, SIM_CIDS - 1);
+	if (sim->shape.limited)
+		sim_make_limits(sim);
 }
 
 /* Which worker has which node: one each, or as it falls; some nodes twice, at one worker
