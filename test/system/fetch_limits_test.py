@@ -57,7 +57,7 @@ class WithProvider(OnKubo):
         until(lambda: self.runs() > before, "the node has collected")
 
     def errors(self, pin, owner="admin"):
-        copies = self.p.ask("GET", f"/v1/pins/{pin}", owner=owner).json.get("copies", [])
+        copies = self.p.ask("GET", f"/v1/pins/{pin}", headers={"Pinfold-Owner": owner}).json.get("copies", [])
         return " ".join(copy.get("error", "") for copy in copies).strip()
 
 

@@ -99,6 +99,10 @@ void limits_measured(struct node *node)
 	struct node_limits *limits = &node->limits;
 
 	limits->measured = limits->asked;
+	if (node->used_bytes <= node->capacity_bytes)
+		limits->over_since = 0;
+	else if (limits->over_since == 0)
+		limits->over_since = node_mono_us(node);
 	limits->has_news = true;
 	if (node->disk_full && node->used_bytes > limits->full_at) {
 		if (limits->full_at == 0 && limits->full_for_us < US_PER_DAY)
@@ -193,7 +197,7 @@ void limits_begin(struct node *node, struct task *t)
 		limit = FETCH_LIMIT_QUOTA;
 	else if (!room_admits(room_of(node), &fetch))
 		limit = FETCH_LIMIT_ROOM;
-	t->fetch = (struct task_fetch){ .limit = limit };
+	t->fetch = (struct task_fetch){ .limit = limit, .walked_before = node->limits.walked };
 	if (limit != FETCH_LIMIT_NONE || t->partial.facts.limit == FETCH_LIMIT_NONE ||
 	    t->root.fetching)
 		return;
@@ -229,6 +233,15 @@ bool limits_fail(struct node *node, struct task *t, struct err *err)
 			 failure_text(t, node->worker->mem), err);
 }
 
+/* A heartbeat may see blocks that no report has counted yet.  A fetch that was stopped then would seem to fit. */
+static bool has_reported_excess(const struct node *node, const struct task *t)
+{
+	const uint64_t walked = node->limits.walked - t->fetch.walked_before;
+
+	return t->used_before + walked >= node->capacity_bytes ||
+	       t->fetch.seen_at > node->limits.over_since;
+}
+
 static void stop_fetches(struct node *node)
 {
 	const struct node_room room = room_of(node);
@@ -240,7 +253,8 @@ static void stop_fetches(struct node *node)
 			continue;
 		if (t->fetch.seen.nodes == 0 || t->fetch.seen_at + 2 * REPORT_US < node->used_at)
 			continue; /* it adds nothing */
-		if (room_stops(room, &fetch) || quota_stops(node, t)) {
+		if ((room_stops(room, &fetch) && has_reported_excess(node, t)) ||
+		    quota_stops(node, t)) {
 			t->fetch.is_stopped = true;
 			kubo_cancel(node->worker->options.kubo, t->op);
 		}

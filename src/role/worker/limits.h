@@ -18,6 +18,7 @@ struct node_limits {
 	uint64_t walked;    /* by all fetches so far; the node has grown by no more */
 	uint64_t asked;     /* that sum when the last measurement began */
 	uint64_t measured;  /* and when the last one began that has succeeded */
+	int64_t over_since; /* mono; when it was first measured above its StorageMax; 0: it is not */
 	bool has_news;      /* a fetch has advanced, or the node was measured */
 	uint64_t full_at;   /* as in struct node_room */
 	int64_t full_until; /* mono; when that is forgotten, because the disk may have grown */

@@ -46,12 +46,13 @@ struct task_partial { /* what all its fetches have found: see partial.h */
 struct task_fetch {             /* its running or last pin/add: see limits.h */
 	enum fetch_limit limit; /* that allows it only the blocks that the node has */
 	struct kubo_progress seen;
-	int64_t seen_at;      /* mono */
-	uint64_t allowance;   /* bytes; 0: it has not asked */
-	int64_t allowance_at; /* mono */
-	bool has_filled_disk; /* perhaps before its first report */
-	bool is_stopped;      /* by a limit */
-	bool was_interrupted; /* it was cancelled for another reason, while it received blocks */
+	int64_t seen_at;        /* mono */
+	uint64_t walked_before; /* by all fetches of its node, when it began */
+	uint64_t allowance;     /* bytes; 0: it has not asked */
+	int64_t allowance_at;   /* mono */
+	bool has_filled_disk;   /* perhaps before its first report */
+	bool is_stopped;        /* by a limit */
+	bool was_interrupted;   /* it was cancelled for another reason, while it received blocks */
 };
 
 struct task_root {    /* the root block of a copy whose order is not carried out yet: see widen.c */
