@@ -210,6 +210,16 @@ static bool had_content(const struct copy *c, const struct copy_status *s, enum 
 	return s->holds != HOLDS_NOTHING || c->size > 0;
 }
 
+/* Blocks outlast the order that has fetched them, until a garbage collection. */
+static bool may_have_fetched(const struct copy *c, const struct copy_status *s)
+{
+	if (s->was_complete)
+		return false;
+	if (copy_partial(c).bytes > 0)
+		return true;
+	return s->order == COPY_ORDER_KEEP && (c->state == COPY_PINNING || copy_has_failed(c));
+}
+
 struct copy_use copy_use(const struct copy *copy, struct copy_need need)
 {
 	const struct copy_status s = copy_status(copy);
@@ -230,6 +240,10 @@ struct copy_use copy_use(const struct copy *copy, struct copy_need need)
 	use.vouches = use.counts && s.progress == PROGRESS_DONE;
 	/* A copy that waits for the answer to a new order is most likely still on its node. */
 	use.serves = s.order == COPY_ORDER_KEEP ? use.is_source && !use.is_lost : use.is_charged;
+	if (s.health == COPY_DAMAGED)
+		use.serves_damaged = !s.is_gone && holding_of_mode(copy->mode) >= bytes;
+	else if (s.health != COPY_LOST && !use.serves)
+		use.serves_unfinished = may_have_fetched(copy, &s);
 	if (need.is_one_block || measured_holding(copy, &s) == pin)
 		use.size = copy_measured_size(copy);
 	return use;

@@ -92,7 +92,10 @@ struct copy_use {
 	bool is_spare; /* its removal was refused, so it counts while the request lacks its minimum */
 	bool is_lost;     /* it had the content, and is lost with its node */
 	bool had_content; /* now or earlier */
-	uint64_t size;    /* the measured bytes of what the request asks for; 0: not known */
+	/* A copy that does not serve may still have some blocks to read (rule R20). */
+	bool serves_damaged;    /* it was whole, and each block must be verified */
+	bool serves_unfinished; /* a fetch has begun; only for the owner of the request */
+	uint64_t size;          /* the measured bytes of what the request asks for; 0: not known */
 };
 
 /* Judges a copy for a request. */

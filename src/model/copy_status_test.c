@@ -24,7 +24,7 @@
 #define SIZED      .size = 7
 
 /* The uses for a direct and a recursive request: Vouches, Counts, charged ($), Serves, Relay source, sPare, Lost,
- * Had content, and has a siZe. */
+ * Had content, has a siZe, and serves as Damaged or Unfinished. */
 #define ROW(reason, direct_uses, recursive_uses, ...)                                   \
 	{                                                                               \
 		.why = (reason), .uses = { (direct_uses), (recursive_uses) }, .copy = { \
@@ -37,7 +37,7 @@ static const struct {
 	struct copy copy;
 } rows[] = {
 	ROW("nothing is reported yet", "", "", KEEP_DAG),
-	ROW("a fetch holds nothing (R5)", "", "", KEEP_DAG, NOW(PINNING)),
+	ROW("a fetch holds nothing (R5)", "U", "U", KEEP_DAG, NOW(PINNING)),
 	ROW("a DAG includes its root", "VC$SRH", "VC$SRHZ", KEEP_DAG, NOW(PINNED), HELD(DAG),
 	    SIZED),
 	ROW("a report without `held` has the mode of its order", "VC$SRH", "VC$SRHZ", KEEP_DAG,
@@ -49,18 +49,28 @@ static const struct {
 	    .next_at = 1),
 	ROW("a skipped check is no damage", "VC$SRH", "VC$SRH", KEEP_DAG, NOW(PINNED),
 	    TEXT("not checked: timeout")),
-	ROW("a damaged copy is of no use", "H", "H", KEEP_DAG, NOW(ERROR), TEXT(DAMAGE_SUMMARY)),
-	ROW("nor if it is reported as pinned", "H", "H", KEEP_DAG, NOW(PINNED),
+	ROW("a damaged copy is only the last resort of a read", "HD", "HD", KEEP_DAG, NOW(ERROR),
 	    TEXT(DAMAGE_SUMMARY)),
-	ROW("a size shows that a failed copy was pinned", "H", "HZ", KEEP_DAG, NOW(ERROR), SIZED),
+	ROW("also if it is reported as pinned", "HD", "HD", KEEP_DAG, NOW(PINNED),
+	    TEXT(DAMAGE_SUMMARY)),
+	ROW("a damaged root is no part of a DAG", "HD", "H", KEEP_ROOT, NOW(ERROR),
+	    TEXT(DAMAGE_SUMMARY)),
+	ROW("a damaged copy can be lost", "LH", "LH", KEEP_DAG, LOST, EARLIER(PINNED),
+	    TEXT(DAMAGE_SUMMARY)),
+	ROW("or removed", "H", "H", REMOVE, NOW(UNPINNED), TEXT(DAMAGE_SUMMARY)),
+	ROW("an old worker does not say what has arrived", "U", "U", KEEP_DAG, NOW(ERROR)),
+	ROW("a retry deletes no block", "U", "U", KEEP_DAG, EARLIER(ERROR)),
+	ROW("nor does a move to another node", "U", "U", REMOVE, EARLIER(ERROR), HELD(NOTHING),
+	    .partial.bytes = 1),
+	ROW("a size shows that a failed copy was pinned", "HU", "HZU", KEEP_DAG, NOW(ERROR), SIZED),
 
 	ROW("the root outlasts an order for the DAG", "C$SRHZ", "", KEEP_DAG, CHANGED,
 	    EARLIER(PINNED), HELD(ROOT), SIZED),
-	ROW("and its fetch", "C$SRHZ", "", KEEP_DAG, NOW(PINNING), HELD(ROOT), SIZED),
-	ROW("and its failure", "C$SRHZ", "", KEEP_DAG, NOW(ERROR), HELD(ROOT), SIZED),
-	ROW("and its retry", "C$SRHZ", "", KEEP_DAG, CHANGED, EARLIER(ERROR), HELD(ROOT), SIZED),
-	ROW("an old server has left `held` stale", "", "", KEEP_DAG, NOW(ERROR), .held = HOLDS_ROOT,
-	    .held_stamp = STAMP - 1),
+	ROW("and its fetch", "C$SRHZ", "U", KEEP_DAG, NOW(PINNING), HELD(ROOT), SIZED),
+	ROW("and its failure", "C$SRHZ", "U", KEEP_DAG, NOW(ERROR), HELD(ROOT), SIZED),
+	ROW("and its retry", "C$SRHZ", "U", KEEP_DAG, CHANGED, EARLIER(ERROR), HELD(ROOT), SIZED),
+	ROW("an old server has left `held` stale", "U", "U", KEEP_DAG, NOW(ERROR),
+	    .held = HOLDS_ROOT, .held_stamp = STAMP - 1),
 	ROW("which does not reduce a DAG either", "VC$SRH", "VC$SRH", KEEP_DAG, NOW(PINNED),
 	    .held = HOLDS_ROOT, .held_stamp = STAMP - 1),
 	ROW("a DAG that is being reduced keeps its root, but not its size", "C$SRH", "H", KEEP_ROOT,
@@ -84,7 +94,7 @@ static const struct {
 	    NOW(PINNED), HELD(ROOT), SIZED),
 	ROW("earlier releases call such a root damaged", "$SRPH", "H", REMOVE, NOW(PINNED),
 	    TEXT(ONLY_ROOT_TEXT)),
-	ROW("a damaged one is not", "H", "H", REMOVE, NOW(PINNED), TEXT(DAMAGE_SUMMARY)),
+	ROW("a damaged one is not", "HD", "HD", REMOVE, NOW(PINNED), TEXT(DAMAGE_SUMMARY)),
 	ROW("a removed copy", "", "", REMOVE, NOW(UNPINNED)),
 
 	ROW("a found copy is about to get an order", "RH", "RH", FOUND),
@@ -93,19 +103,20 @@ static const struct {
 };
 
 struct letters {
-	char text[10];
+	char text[12];
 };
 
 static struct letters letters_of(struct copy_use use)
 {
-	const bool flags[] = { use.vouches, use.counts,      use.is_charged,
-			       use.serves,  use.is_source,   use.is_spare,
-			       use.is_lost, use.had_content, use.size > 0 };
+	const bool flags[] = { use.vouches,        use.counts,           use.is_charged,
+			       use.serves,         use.is_source,        use.is_spare,
+			       use.is_lost,        use.had_content,      use.size > 0,
+			       use.serves_damaged, use.serves_unfinished };
 	struct letters out = { 0 };
 
 	for (size_t i = 0, n = 0; i < ARRAY_LEN(flags); i++)
 		if (flags[i])
-			out.text[n++] = "VC$SRPLHZ"[i];
+			out.text[n++] = "VC$SRPLHZDU"[i];
 	return out;
 }
 
@@ -203,7 +214,7 @@ static void every_combination_has_the_uses_of_its_state(void **state UNUSED)
 			struct letters got =
 				letters_of(copy_use(&c, (struct copy_need){ .mode = mode }));
 
-			got.text[strcspn(got.text, "LHZ")] = '\0';
+			got.text[strcspn(got.text, "LHZDU")] = '\0';
 			assert_string_equal(got.text, expected_uses(&c, mode));
 		}
 	}
