@@ -201,8 +201,11 @@ bool forward_start(struct forward *f, const struct forward_request *request, str
 		   struct err *err)
 {
 	while (failover_next(&f->failover)) {
-		const bool answered = ask_holder(f, request, mem, err);
+		bool answered;
 
+		if (failover_kind(&f->failover) != HOLDER_WHOLE)
+			continue;
+		answered = ask_holder(f, request, mem, err);
 		if (answered ? reports_damage(f) : f->bad_content)
 			failover_suspect(&f->failover);
 		if (answered && (f->failover.left.n == 0 || !may_differ_elsewhere(f->head.status)))

@@ -1,5 +1,6 @@
 #include "content/holders.h"
 
+#include <assert.h>
 #include <stdatomic.h>
 
 #include "auth/bytes.h"
@@ -15,14 +16,22 @@
 #define CHECKS_US       (10 * US_PER_S) /* how long it is remembered whether a node has HashOnRead */
 #define RANK_UNCHECKED  (UINT64_C(1) << 31)
 #define RANK_FAILED     (UINT64_C(1) << 32)
-#define RANK_DOWN       (UINT64_C(1) << 33)
+#define RANK_PER_KIND   (UINT64_C(1) << 33)
+#define RANK_DOWN       (UINT64_C(1) << 35)
 
-static bool has_peer(const struct holders *holders, uint32_t peer_no)
+/* A node that has a copy under each version of a CID counts with the worse one, as they share blocks. */
+static void add_holder(struct holders *holders, uint32_t peer_no, enum holder_kind kind,
+		       struct arena *mem)
 {
-	for (size_t i = 0; i < holders->n; i++)
-		if (holders->peers[i] == peer_no)
-			return true;
-	return false;
+	for (size_t i = 0; i < holders->n; i++) {
+		if (holders->at[i].peer_no != peer_no)
+			continue;
+		if (kind > holders->at[i].kind)
+			holders->at[i].kind = kind;
+		return;
+	}
+	holders->at = arena_grow(mem, holders->at, holders->n, &holders->cap, sizeof(*holders->at));
+	holders->at[holders->n++] = (struct holder){ .peer_no = peer_no, .kind = kind };
 }
 
 void holders_add(struct holders *holders, const struct request *request,
@@ -37,14 +46,39 @@ void holders_add(struct holders *holders, const struct request *request,
 		const struct copy *copy = &view->copies[i];
 		const struct peer_zone where = peer_zone(zones, copy->peer_no);
 		const bool counts = needs_fallback || request_allows(request, &where);
+		const struct copy_use use = request_use(request, copy);
 
-		if (!request_use(request, copy).serves || !counts ||
-		    has_peer(holders, copy->peer_no))
-			continue;
-		holders->peers = arena_grow(mem, holders->peers, holders->n, &holders->cap,
-					    sizeof(*holders->peers));
-		holders->peers[holders->n++] = copy->peer_no;
+		if (counts && (use.serves || use.serves_damaged))
+			add_holder(holders, copy->peer_no,
+				   use.serves ? HOLDER_WHOLE : HOLDER_DAMAGED, mem);
 	}
+}
+
+void holders_add_unfinished(struct holders *holders, const struct request *request,
+			    const struct cid_view *view, struct arena *mem)
+{
+	if (holders_have(*holders, HOLDER_WHOLE))
+		return;
+	for (size_t i = 0; i < view->n_copies; i++)
+		if (request_use(request, &view->copies[i]).serves_unfinished)
+			add_holder(holders, view->copies[i].peer_no, HOLDER_UNFINISHED, mem);
+}
+
+bool holders_have(struct holders holders, enum holder_kind kind)
+{
+	for (size_t i = 0; i < holders.n; i++)
+		if (holders.at[i].kind == kind)
+			return true;
+	return false;
+}
+
+struct holders holders_copy(struct holders from, struct arena *mem)
+{
+	struct holders copy = { .at = arena_new_array(mem, struct holder, from.n), .cap = from.n };
+
+	for (; copy.n < from.n; copy.n++)
+		copy.at[copy.n] = from.at[copy.n];
+	return copy;
 }
 
 struct node_load {
@@ -108,14 +142,45 @@ static bool checks_hashes(struct node_loads *loads, uint32_t peer_no)
 	return checks;
 }
 
-/* Lower is better. */
-static uint64_t rank(const struct failover *f, uint32_t peer_no)
+bool failover_checks_hashes(const struct failover *f)
 {
-	const struct node_load *load = load_of(f->loads, peer_no);
-	uint64_t value = load->transfers;
+	return checks_hashes(f->loads, f->peer_no);
+}
+
+static bool is_up(const struct failover *f, uint32_t peer_no)
+{
 	struct worker_node node;
 
-	if (!nodes_get(f->loads->nodes, peer_no, &node) || node.state != NODE_UP)
+	return nodes_get(f->loads->nodes, peer_no, &node) && node.state == NODE_UP;
+}
+
+static struct holder *current(const struct failover *f)
+{
+	assert(f->n_tried > 0);
+	return &f->left.at[f->left.n];
+}
+
+enum holder_kind failover_kind(const struct failover *f)
+{
+	return current(f)->kind;
+}
+
+static void swap(struct holder *a, struct holder *b)
+{
+	const struct holder was_a = *a;
+
+	*a = *b;
+	*b = was_a;
+}
+
+/* Lower is better. */
+static uint64_t rank(const struct failover *f, const struct holder *holder)
+{
+	const uint32_t peer_no = holder->peer_no;
+	const struct node_load *load = load_of(f->loads, peer_no);
+	uint64_t value = load->transfers + holder->kind * RANK_PER_KIND;
+
+	if (!is_up(f, peer_no))
 		return RANK_DOWN;
 	if (clock_mono_us(f->loads->clock) < load->avoid_until)
 		value += RANK_FAILED;
@@ -130,20 +195,42 @@ static uint32_t take_best(struct failover *f)
 	const size_t first = atomic_fetch_add(&f->loads->turn, 1) % left->n;
 	uint64_t lowest = UINT64_MAX;
 	size_t best = first;
-	uint32_t peer_no;
 
 	for (size_t k = 0; left->n > 1 && k < left->n; k++) {
 		const size_t i = (first + k) % left->n;
-		const uint64_t value = rank(f, left->peers[i]);
+		const uint64_t value = rank(f, &left->at[i]);
 
 		if (value < lowest) {
 			lowest = value;
 			best = i;
 		}
 	}
-	peer_no = left->peers[best];
-	left->peers[best] = left->peers[--left->n];
-	return peer_no;
+	swap(&left->at[best], &left->at[--left->n]);
+	f->n_tried++;
+	return current(f)->peer_no;
+}
+
+/* An incomplete copy on a node that is down must not keep a reader from saving what the others have. */
+static void note_passing_fault(struct failover *f)
+{
+	f->met_passing_fault |= failover_kind(f) == HOLDER_WHOLE || is_up(f, f->peer_no);
+}
+
+void failover_rewind(struct failover *f)
+{
+	struct holder *at = f->left.at;
+	const size_t end = f->left.n + f->n_tried;
+
+	f->met_damage = f->met_gap = false;
+	for (size_t i = f->left.n + (f->link != NULL); i < end; i++) {
+		if (!at[i].lacks_block)
+			continue;
+		at[i].lacks_block = false;
+		for (size_t k = i; k > f->left.n; k--)
+			swap(&at[k], &at[k - 1]);
+		f->left.n++;
+		f->n_tried--;
+	}
 }
 
 bool failover_next(struct failover *f)
@@ -152,7 +239,8 @@ bool failover_next(struct failover *f)
 	while (!f->link && f->left.n > 0) {
 		f->peer_no = take_best(f);
 		f->link = nodes_link(f->loads->nodes, f->peer_no, NODE_SERVE);
-		f->met_passing_fault |= !f->link;
+		if (!f->link)
+			note_passing_fault(f);
 	}
 	if (f->link)
 		load_of(f->loads, f->peer_no)->transfers++;
@@ -203,10 +291,15 @@ static bool has_just_suspected(struct failover *f)
 void failover_suspect(struct failover *f)
 {
 	struct verify_order order = { .cid = f->cid, .owner = f->owner };
+	struct holder *holder = current(f);
 	struct cid cid, other;
 	struct err ignored;
 
-	f->met_damage = true;
+	f->met_gap |= holder->kind == HOLDER_UNFINISHED;
+	f->met_damage |= holder->kind != HOLDER_UNFINISHED;
+	if (holder->kind != HOLDER_WHOLE || holder->is_suspected)
+		return;
+	holder->is_suspected = true;
 	if (!cid_decode(f->cid, &cid, &ignored) || (f->via == VIA_GATEWAY && has_just_suspected(f)))
 		return;
 	(void)nodes_verify(f->loads->nodes, f->peer_no, &order);
@@ -231,12 +324,16 @@ void failover_blame(struct failover *f, const struct err *why)
 	const bool is_old = known && node.state == NODE_UP && !node.scrubs;
 
 	f->met_old_worker |= is_old;
+	current(f)->lacks_block = kubo_shows_damage(why);
 	if (why->code == ERR_DENIED)
 		f->refusal = *why;
-	else if (kubo_shows_damage(why))
+	else if (current(f)->lacks_block)
 		failover_suspect(f);
 	else
-		f->met_passing_fault = true;
+		note_passing_fault(f);
+	/* That is expected of such a copy, and says nothing about the node's other content. */
+	if (current(f)->lacks_block && failover_kind(f) != HOLDER_WHOLE)
+		return;
 	if (why->code == ERR_CANCELED)
 		return;
 	metrics_add(f->loads->metrics, METRIC_CONTENT_FAILURES, f->via, 0, 1);
@@ -254,12 +351,13 @@ bool failover_give_up(const struct failover *f, struct err *err)
 			       "no node with a copy can serve it: a `pinfold worker` of an earlier "
 			       "release must be upgraded");
 	if (f->met_damage && !f->met_passing_fault)
-		return err_set(
-			err, ERR_CORRUPT,
-			"no node has a whole copy: a block is corrupt or missing, and a check "
-			"was ordered");
+		return err_set(err, ERR_CORRUPT,
+			       "no node has a whole copy: a block is corrupt or missing");
 	if (f->refusal.code == ERR_DENIED && !f->met_passing_fault)
 		return err_set(err, ERR_DENIED, "%s", f->refusal.text);
+	if (f->met_gap && !f->met_passing_fault)
+		return err_set(err, ERR_CORRUPT,
+			       "no node has a whole copy: a block has not arrived");
 	return err_set(err, ERR_UNAVAILABLE,
 		       "no node with a copy can serve it now; the server log has the cause");
 }

@@ -38,7 +38,8 @@ static unsigned holders_of(enum pin_mode mode, struct slice_list zones)
 			    &(struct cid_view){ .copies = copies, .n_copies = ARRAY_LEN(copies) },
 			    (struct peer_zones){ &zone, 1 }, mem);
 	for (size_t i = 0; i < holders.n; i++)
-		bits += 1U << holders.peers[i];
+		if (holders.at[i].kind == HOLDER_WHOLE)
+			bits += 1U << holders.at[i].peer_no;
 	return bits;
 }
 
@@ -98,7 +99,8 @@ static struct node_link *open_link(struct nodes *nodes UNUSED, uint32_t peer_no 
 /* The peers as decimal digits, in the order in which they are tried. */
 static unsigned order_of(struct node_loads *loads)
 {
-	struct failover f = { loads, VIA_DOWNLOAD, { (uint32_t[]){ DOWN_PEER, 2, 1 }, 3 } };
+	struct holder all[] = { { .peer_no = DOWN_PEER }, { .peer_no = 2 }, { .peer_no = 1 } };
+	struct failover f = { .loads = loads, .left = { .at = all, .n = ARRAY_LEN(all) } };
 	unsigned order = 0;
 
 	while (failover_next(&f))
@@ -117,8 +119,8 @@ static void the_least_busy_working_holder_comes_first(void **state UNUSED)
 
 	clock_init_system(&clock);
 	loads = node_loads_new(&nodes, NULL, &clock, metrics);
-	busy = (struct failover){ loads, VIA_GATEWAY, { (uint32_t[]){ 1 }, 1 } };
-	failing = (struct failover){ loads, VIA_GATEWAY, { (uint32_t[]){ 2 }, 1 } };
+	busy = (struct failover){ loads, VIA_GATEWAY, { &(struct holder){ .peer_no = 1 }, 1 } };
+	failing = (struct failover){ loads, VIA_GATEWAY, { &(struct holder){ .peer_no = 2 }, 1 } };
 	assert_true(failover_next(&busy));
 	for (int i = 0; i < 3; i++)
 		assert_int_equal(order_of(loads), 213);
@@ -134,12 +136,44 @@ static void the_least_busy_working_holder_comes_first(void **state UNUSED)
 	node_loads_free(loads);
 }
 
+static void incomplete_copies_come_last_and_are_asked_for_each_block(void **state UNUSED)
+{
+	static const struct nodes_ops ops = { .get = get, .link = open_link };
+	struct holder all[] = { { .peer_no = 1, .kind = HOLDER_UNFINISHED },
+				{ .peer_no = 2, .kind = HOLDER_DAMAGED },
+				{ .peer_no = DOWN_PEER, .kind = HOLDER_UNFINISHED },
+				{ .peer_no = 4, .kind = HOLDER_WHOLE } };
+	struct failover f = { .via = VIA_DOWNLOAD, .left = { .at = all, .n = ARRAY_LEN(all) } };
+	CLEANUP(metrics_free) struct metrics *metrics = metrics_new();
+	struct nodes nodes = { .ops = &ops };
+	struct clock clock;
+	unsigned order = 0;
+	struct err err;
+
+	clock_init_system(&clock);
+	f.loads = node_loads_new(&nodes, NULL, &clock, metrics);
+	for (int block = 0; block < 2; block++) {
+		failover_rewind(&f);
+		while (failover_next(&f)) {
+			order = 10 * order + f.peer_no;
+			err_set(&err, f.peer_no == DOWN_PEER ? ERR_UNAVAILABLE : ERR_CORRUPT, "no");
+			failover_blame(&f, &err);
+		}
+		failover_give_up(&f, &err);
+		assert_int_equal(err.code, ERR_CORRUPT);
+	}
+	assert_int_equal(order, 4213421);
+	assert_int_equal(metrics_value(metrics, METRIC_CONTENT_FAILURES, VIA_DOWNLOAD, 0), 3);
+	node_loads_free(f.loads);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_stray_serves_once_it_is_measured),
 		cmocka_unit_test(only_whole_copies_of_the_request_serve),
 		cmocka_unit_test(any_copy_serves_a_request_without_one_in_its_zones),
+		cmocka_unit_test(incomplete_copies_come_last_and_are_asked_for_each_block),
 		cmocka_unit_test(the_least_busy_working_holder_comes_first),
 	};
 

@@ -184,11 +184,7 @@ static bool add_pins(struct published *p, struct slice cid, struct root *root,
 
 static struct publication copy_of(struct publication from, struct arena *mem)
 {
-	const size_t size = from.holders.n * sizeof(*from.holders.peers);
-
-	if (size > 0)
-		from.holders.peers = memcpy(arena_alloc(mem, size), from.holders.peers, size);
-	from.holders.cap = from.holders.n;
+	from.holders = holders_copy(from.holders, mem);
 	from.owner = arena_copy(mem, from.owner);
 	return from;
 }

@@ -86,9 +86,10 @@ static bool ask_node(struct stored *stored, uint32_t peer_no, const char *cid,
 						 .path = SLICE_LIT("?format=raw"),
 						 .dag_path = SLICE_LIT(""),
 						 .headers = SLICE_LIT("") };
+	struct holder holder = { .peer_no = peer_no };
 	struct forward f = { .failover = { .loads = stored->loads,
 					   .via = VIA_GATEWAY,
-					   .left = { .peers = &peer_no, .n = 1, .cap = 1 } } };
+					   .left = { .at = &holder, .n = 1, .cap = 1 } } };
 	const bool answered = forward_start(&f, &request, mem, err);
 
 	*serves = answered && f.head.status == 200;
@@ -104,7 +105,7 @@ static bool ask_node(struct stored *stored, uint32_t peer_no, const char *cid,
 static struct holders nodes_to_ask(struct stored *stored, struct arena *mem)
 {
 	struct holders up = { 0 };
-	struct holders out = { .peers = arena_new_array(mem, uint32_t, STORED_NODES_ASKED),
+	struct holders out = { .at = arena_new_array(mem, struct holder, STORED_NODES_ASKED),
 			       .cap = STORED_NODES_ASKED };
 	const size_t first = atomic_fetch_add(&stored->turn, 1);
 	const uint32_t last_hit = stored->last_hit;
@@ -114,14 +115,14 @@ static struct holders nodes_to_ask(struct stored *stored, struct arena *mem)
 		if (node.state != NODE_UP || node.peer_no == NO_NODE)
 			continue;
 		if (node.peer_no == last_hit && out.n == 0) {
-			out.peers[out.n++] = last_hit;
+			out.at[out.n++].peer_no = last_hit;
 			continue;
 		}
-		up.peers = arena_grow(mem, up.peers, up.n, &up.cap, sizeof(*up.peers));
-		up.peers[up.n++] = node.peer_no;
+		up.at = arena_grow(mem, up.at, up.n, &up.cap, sizeof(*up.at));
+		up.at[up.n++] = (struct holder){ .peer_no = node.peer_no };
 	}
 	for (size_t i = 0; i < up.n && out.n < STORED_NODES_ASKED; i++)
-		out.peers[out.n++] = up.peers[(first + i) % up.n];
+		out.at[out.n++] = up.at[(first + i) % up.n];
 	return out;
 }
 
@@ -135,9 +136,9 @@ static bool search(struct stored *stored, const char *cid, enum stored_need need
 	for (size_t i = 0; i < nodes.n; i++) {
 		bool serves;
 
-		all_answered &= ask_node(stored, nodes.peers[i], cid, need, &serves, err);
+		all_answered &= ask_node(stored, nodes.at[i].peer_no, cid, need, &serves, err);
 		if (serves) {
-			stored->last_hit = *found = nodes.peers[i];
+			stored->last_hit = *found = nodes.at[i].peer_no;
 			return true;
 		}
 	}
@@ -148,7 +149,8 @@ bool stored_find(struct stored *stored, const struct cid *cid, enum stored_need 
 		 struct arena *mem, struct holders *out, struct err *err)
 {
 	const struct cid v1 = cid_as_v1(cid);
-	uint32_t *peer_no = arena_new_of(mem, uint32_t);
+	struct holder *holder = arena_new_of(mem, struct holder);
+	uint32_t *peer_no = &holder->peer_no;
 	char text[CID_TEXT_MAX];
 	struct slice key, inlined;
 	bool serves = false;
@@ -172,6 +174,6 @@ bool stored_find(struct stored *stored, const struct cid *cid, enum stored_need 
 			 *peer_no == NO_NODE ? STORED_MISS_US : HIT_US);
 	}
 	if (*peer_no != NO_NODE)
-		*out = (struct holders){ .peers = peer_no, .n = 1, .cap = 1 };
+		*out = (struct holders){ .at = holder, .n = 1, .cap = 1 };
 	return true;
 }

@@ -175,11 +175,8 @@ static bool remember_links(struct serving *s, struct err *err)
 bool source_forward(struct serving *s, struct err *err)
 {
 	struct arena *mem = s->req->mem;
-	struct holders left = s->source.holders;
+	const struct holders left = holders_copy(s->source.holders, mem);
 
-	left.peers = memcpy(arena_new_array(mem, uint32_t, left.n), left.peers,
-			    left.n * sizeof(*left.peers));
-	left.cap = left.n;
 	forward_close(&s->forward);
 	s->forward = (struct forward){
 		.failover = { .loads = s->api->node_loads, .via = VIA_GATEWAY, .left = left },
