@@ -16,6 +16,7 @@ struct fetching {
 	bool failed;             /* for good, and that was reported */
 	bool is_file;            /* the root is one, so progress counts data and not blocks */
 	uint64_t n_blocks, n_unchecked;
+	bool has_gaps; /* a block was skipped that no node has now */
 
 	/* Of the current request. */
 	struct car_blocks car;
@@ -118,13 +119,12 @@ static void advance(struct fetching *f)
 	}
 }
 
-static void skip_denied(struct fetching *f)
+static void skip_wanted(struct fetching *f, const char *why)
 {
 	const struct walk_step *want = walk_step(f->walk);
 	const bool is_part = want->role == WALK_PART;
 
-	if (!leave_out(f, want,
-		       is_part ? "a part of it is on the deny list" : "it is on the deny list"))
+	if (!leave_out(f, want, why))
 		return;
 	if (is_part)
 		walk_abandon(f->walk);
@@ -201,6 +201,30 @@ static bool is_refused_as(struct slice refusal, const char *code, const char *de
 	return is && why && strcmp(is, code) == 0 && strstr(why, detail);
 }
 
+/* False unless the refusal concerns only the wanted block.  A single file with a gap is not skipped, so
+ * that a later run can continue it. */
+static bool skip_refused(struct fetching *f, struct slice refusal, struct arena *mem)
+{
+	const struct walk_step *want = walk_step(f->walk);
+	CLEANUP(json) json_t *problem = NULL;
+	char cid[CID_TEXT_MAX];
+
+	if (is_refused_as(refusal, "denied", "")) {
+		skip_wanted(f, want->role == WALK_PART ? "a part of it is on the deny list"
+						       : "it is on the deny list");
+		return true;
+	}
+	if (want->kind != WALK_WANT || (want->path.len == 0 && want->role != WALK_SHARD))
+		return false;
+	cid_text(&want->cid, 0, cid);
+	if (!is_refused_as(refusal, "conflict", cid))
+		return false;
+	problem = json_loadb((const char *)refusal.ptr, refusal.len, 0, NULL);
+	f->has_gaps = true;
+	skip_wanted(f, member(mem, problem, "detail", cid));
+	return true;
+}
+
 static enum exit_code give_up(struct fetching *f, struct http_attempt last, struct slice refusal)
 {
 	struct client *client = f->s->receiver.client;
@@ -230,9 +254,7 @@ static enum fetch_result fetch_more(struct fetching *f, struct receive_retries *
 	if (f->n_blocks == 0 &&
 	    is_refused_as(buf_slice(&refusal), "invalid", "it must be car or raw"))
 		return FETCH_OLD_SERVER;
-	if (is_refused_as(buf_slice(&refusal), "denied", ""))
-		skip_denied(f);
-	else if (f->n_blocks > before)
+	if (skip_refused(f, buf_slice(&refusal), mem) || f->n_blocks > before)
 		retries->made = 0;
 	else if (!receive_waits_to_retry(retries, last))
 		*code = give_up(f, last, buf_slice(&refusal));
@@ -279,6 +301,11 @@ enum fetch_result fetch_tree(struct saving *s, const char *path, const struct ci
 	if (unpack_close(&f.unpack) && result == FETCH_FAILED)
 		fprintf(stderr, "%s is incomplete. Run the same command again to continue it.\n",
 			text_cleaned(f.unpack.part, mem));
+	if (f.has_gaps && result == FETCH_SAVED)
+		fprintf(stderr,
+			"To add the missing entries later, rename %s to %s and run the same "
+			"command again.\n",
+			text_cleaned(dest, mem), text_cleaned(f.unpack.part, mem));
 	if (f.n_unchecked > 0 && result == FETCH_SAVED)
 		fprintf(stderr,
 			"note: Pinfold lacks the hash function of %" PRIu64

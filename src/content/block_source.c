@@ -27,8 +27,19 @@ bool block_source_link(struct block_source *s, struct err *err)
 {
 	if (s->failover.link || failover_next(&s->failover))
 		return true;
-	s->fault = CONTENT_NODES;
-	return failover_give_up(&s->failover, err);
+	failover_give_up(&s->failover, err);
+	return block_source_fail(s, err->code == ERR_CORRUPT ? CONTENT_ABSENT : CONTENT_NODES);
+}
+
+const char *block_source_absence(const struct block_source *s)
+{
+	return s->failover.met_damage ? "is corrupt or missing" : "has not arrived";
+}
+
+static bool begin_block(struct block_source *s, const struct cid *cid, struct err *err)
+{
+	failover_rewind(&s->failover);
+	return block_source_screen(s, cid, err) && block_source_link(s, err);
 }
 
 static void release_holder(struct block_source *s)
@@ -46,6 +57,20 @@ bool block_source_fail_over(struct block_source *s, struct err *err)
 	failover_blame(&s->failover, err);
 	release_holder(s);
 	return block_source_link(s, err);
+}
+
+/* `pinfold get` skips a block only if the error names it. */
+static bool fail_over_for(struct block_source *s, const struct cid *cid, struct err *err)
+{
+	char text[CID_TEXT_MAX];
+
+	if (block_source_fail_over(s, err))
+		return true;
+	if (s->fault != CONTENT_ABSENT)
+		return false;
+	cid_text(cid, 0, text);
+	return err_set(err, ERR_CORRUPT, "no node has a whole copy: block %s %s", text,
+		       block_source_absence(s));
 }
 
 /* ---- kept blocks ---- */
@@ -181,23 +206,37 @@ static bool read_alone(struct block_source *s, const struct cid *cid, struct sli
 	return true;
 }
 
+/* An export may fail at another block than the wanted one, so only a read of that block decides. */
+static bool read_after_export(struct block_source *s, const struct cid *cid, struct slice *out,
+			      struct err *err)
+{
+	if (!kubo_shows_damage(err))
+		return false;
+	failover_suspect(&s->failover);
+	block_stream_close(&s->outer);
+	block_stream_close(&s->inner);
+	return recall(s, cid, false, out) || read_alone(s, cid, out, err);
+}
+
 static bool get_from_holder(struct block_source *s, const struct cid *cid, bool whole,
 			    struct slice *out, struct err *err)
 {
 	bool taken;
 
 	if (!take_streamed(s, cid, out, &taken, err))
-		return false;
+		return read_after_export(s, cid, out, err);
 	if (taken || recall(s, cid, whole, out))
 		return true;
-	return whole ? export_from(s, cid, out, err) : read_alone(s, cid, out, err);
+	if (!whole)
+		return read_alone(s, cid, out, err);
+	return export_from(s, cid, out, err) || read_after_export(s, cid, out, err);
 }
 
 static bool get_from_any(struct block_source *s, const struct cid *cid, bool whole,
 			 struct slice *out, struct err *err)
 {
 	while (!get_from_holder(s, cid, whole, out, err))
-		if (!block_source_fail_over(s, err))
+		if (!fail_over_for(s, cid, err))
 			return false;
 	return true;
 }
@@ -205,18 +244,17 @@ static bool get_from_any(struct block_source *s, const struct cid *cid, bool who
 bool block_source_get(struct block_source *s, const struct cid *cid, bool whole, struct slice *out,
 		      struct err *err)
 {
-	return block_source_screen(s, cid, err) && block_source_link(s, err) &&
-	       get_from_any(s, cid, whole, out, err);
+	return begin_block(s, cid, err) && get_from_any(s, cid, whole, out, err);
 }
 
 bool block_source_preview(struct block_source *s, const struct cid *cid, struct slice *out,
 			  struct err *err)
 {
-	if (!block_source_screen(s, cid, err) || !block_source_link(s, err))
+	if (!begin_block(s, cid, err))
 		return false;
 	s->outer_waited = true;
 	while (!recall(s, cid, false, out) && !read_alone(s, cid, out, err))
-		if (!block_source_fail_over(s, err))
+		if (!fail_over_for(s, cid, err))
 			return false;
 	return true;
 }
@@ -228,7 +266,9 @@ static bool find_leaf(struct block_source *s, const struct cid *file, const stru
 		      struct slice *out, bool *found, struct err *err)
 {
 	while (!leaf_stream_get(&s->leaves, s->failover.link, file, part, out, found, err)) {
-		if (err->code == ERR_INVALID && !kubo_shows_damage(err)) {
+		if (kubo_shows_damage(err))
+			failover_suspect(&s->failover);
+		if (err->code == ERR_INVALID) {
 			s->leaf_misses = LEAF_MISSES_MAX;
 			return true;
 		}
@@ -251,7 +291,7 @@ bool block_source_get_part(struct block_source *s, const struct cid *file,
 		leaf_stream_close(&s->leaves);
 		return block_source_get(s, &part->cid, whole, out, err);
 	}
-	if (!block_source_screen(s, &part->cid, err) || !block_source_link(s, err))
+	if (!begin_block(s, &part->cid, err))
 		return false;
 	if (part->size <= UNIXFS_LEAF_MAX && !find_leaf(s, file, part, out, &found, err))
 		return false;

@@ -2,7 +2,8 @@
  * block_source.h -- gives a download the blocks of a pin, from any of its holders (rule R18).
  *
  * Each block is checked against the deny list and against its CID.  A holder that fails or has a damaged
- * block is replaced by the next one, which is asked only for the subtrees that are still needed.
+ * block is replaced by the next one, which is asked only for the subtrees that are still needed.  A block
+ * that no holder has fails alone: the caller may go on with others (rule R20).
  *
  * A depth-first walk takes one export.  Kubo leaves a repeated subtree out, so that is read by a second
  * export while the first one waits.  Leaves that were needed twice are kept for further repetitions.
@@ -17,7 +18,8 @@
 
 enum content_fault { /* the cause of a failure; the error's text is for the tenant, except the store's */
 		     CONTENT_STORE,
-		     CONTENT_NODES, /* none can serve it; see failover_give_up() */
+		     CONTENT_NODES,  /* none can serve it; see failover_give_up() */
+		     CONTENT_ABSENT, /* every holder lacks a block, or has it corrupt */
 		     CONTENT_DENIED,
 		     CONTENT_MALFORMED,
 };
@@ -50,6 +52,9 @@ bool block_source_get_part(struct block_source *s, const struct cid *file,
 /* The same for a block that will be asked for again in its turn.  It does not advance an export. */
 bool block_source_preview(struct block_source *s, const struct cid *cid, struct slice *out,
 			  struct err *err) MUST_CHECK;
+
+/* After CONTENT_ABSENT: "is corrupt or missing" or "has not arrived". */
+const char *block_source_absence(const struct block_source *s);
 
 /* Fails with CONTENT_DENIED if `cid` is on the deny list.  For blocks that are read in other ways. */
 bool block_source_screen(struct block_source *s, const struct cid *cid, struct err *err) MUST_CHECK;

@@ -50,6 +50,13 @@ bool block_stream_open(struct block_stream *s, struct node_link *link, const str
 	return open_call(link, "dag/export", s->parent.len > 0 ? &s->parent : root, &s->call, err);
 }
 
+/* Kubo looks for a further block only after it has checked the last one. */
+static bool ends_at_missing_block(const struct block_stream *s)
+{
+	return s->failure.code == ERR_INVALID &&
+	       kubo_classify(500, s->failure.text) == KUBO_NOT_LOCAL;
+}
+
 /* Sets s->has_next if the bytes so far hold a block that can be trusted. */
 static bool take_block(struct block_stream *s, struct err *err)
 {
@@ -64,7 +71,7 @@ static bool take_block(struct block_stream *s, struct err *err)
 		return true;
 	if (block_can_check(&s->next.cid))
 		return check_block(&s->next.cid, s->next.data, err);
-	s->has_next = s->done || car_blocks_has_rest(&s->car);
+	s->has_next = s->done || car_blocks_has_rest(&s->car) || ends_at_missing_block(s);
 	if (!s->has_next)
 		s->car = before;
 	return true;

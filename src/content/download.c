@@ -79,6 +79,7 @@ static bool fill_piece(struct download *d, struct err *err)
 bool download_start(struct download *d, const struct download_part *part, struct err *err)
 {
 	d->part = *part;
+	failover_rewind(&d->source.failover);
 	d->end = part->format == DOWNLOAD_FILE && part->length == 0;
 	while (!d->end && d->piece.len == 0) {
 		/* Only a walk is resumed, so for the others a status is better than a few bytes. */

@@ -14,8 +14,8 @@ enum download_format {
 	DOWNLOAD_FILE,
 	DOWNLOAD_CAR,
 	DOWNLOAD_BLOCK,
-	DOWNLOAD_TAR,  /* a note takes the place of an entry that is denied or unusable */
-	DOWNLOAD_WALK, /* a CAR of the blocks that dag/walk.h wants; it ends before a denied one */
+	DOWNLOAD_TAR, /* a note takes the place of an entry that is denied, absent or unusable */
+	DOWNLOAD_WALK, /* a CAR of the blocks that dag/walk.h wants; it ends before a denied or absent one */
 	/* Kubo decodes the rest. */
 	DOWNLOAD_ENTRIES, /* a line of JSON for each */
 	DOWNLOAD_KUBO_GET,

@@ -8,13 +8,27 @@
 #define STEPS_MAX      1024 /* for one piece */
 #define LARGE_BYTES    ((uint64_t)4 << 20)
 #define LINK_BYTES_MIN 32 /* what a link with a hash adds to the size of a DAG */
-#define DENIED_PART    "a part of it is on the deny list"
 
 static bool fail_as_malformed(struct download *d, const struct walk_step *step, struct err *err)
 {
 	d->source.fault = CONTENT_MALFORMED;
 	return err_set(err, ERR_INVALID, "cannot read %s: %s; download it as a CAR",
 		       step->path.len > 0 ? excerpt(step->path).text : "this content", step->why);
+}
+
+/* Whether the last failure concerns only the block that was asked for. */
+static bool may_go_on(const struct download *d)
+{
+	return d->source.fault == CONTENT_DENIED || d->source.fault == CONTENT_ABSENT;
+}
+
+static const char *why_unread(const struct download *d, const struct walk_step *want,
+			      const struct err *err)
+{
+	if (d->source.fault == CONTENT_ABSENT)
+		return err->text;
+	return want->role == WALK_PART ? "a part of it is on the deny list"
+				       : "it is on the deny list";
 }
 
 /* ---- a file ---- */
@@ -142,10 +156,9 @@ static bool write_tar(struct download *d, const struct walk_step *step, struct e
 	return true;
 }
 
-static bool pass_denied_in_tar(struct download *d, const struct walk_step *want)
+static bool skip_in_tar(struct download *d, const struct walk_step *want, const char *why)
 {
 	const bool is_part = want->role == WALK_PART;
-	const char *why = is_part ? DENIED_PART : "it is on the deny list";
 
 	if (want->role == WALK_ENTRY) {
 		if (!may_leave_out(d, want))
@@ -184,7 +197,7 @@ static bool leave_out_probed(struct download *d, const char *why)
 }
 
 /* Such a block is not read, so that the probe costs a small fraction of the download.  If its link lies,
- * the archive is cut there. */
+ * the archive is cut there.  Of a copy that is not whole, the probe reads every block. */
 static bool claims_to_be_leaf(const struct walk_step *want)
 {
 	if (cid_codec(&want->cid) == CODEC_RAW)
@@ -196,7 +209,7 @@ static bool probe_part(struct download *d, const struct walk_step *want, struct 
 {
 	struct slice block;
 
-	if (claims_to_be_leaf(want)) {
+	if (failover_kind(&d->source.failover) == HOLDER_WHOLE && claims_to_be_leaf(want)) {
 		if (!block_source_screen(&d->source, &want->cid, err))
 			return false;
 		walk_next(d->probe);
@@ -216,7 +229,7 @@ static bool take_probe_step(struct download *d, struct err *err)
 		return leave_out_probed(d, step->why);
 	if (step->kind == WALK_WANT)
 		return probe_part(d, step, err) ||
-		       (d->source.fault == CONTENT_DENIED && leave_out_probed(d, DENIED_PART));
+		       (may_go_on(d) && leave_out_probed(d, why_unread(d, step, err)));
 	if (step->kind == WALK_END)
 		walk_free(TAKE(d->probe));
 	else
@@ -226,13 +239,13 @@ static bool take_probe_step(struct download *d, struct err *err)
 
 /* ---- the walk ---- */
 
-static bool pass_denied(struct download *d, const struct walk_step *want)
+static bool skip(struct download *d, const struct walk_step *want, const char *why)
 {
 	if (d->part.format == DOWNLOAD_WALK && d->n_blocks > 0) {
 		d->end = true;
 		return true;
 	}
-	return d->part.format == DOWNLOAD_TAR && pass_denied_in_tar(d, want);
+	return d->part.format == DOWNLOAD_TAR && skip_in_tar(d, want, why);
 }
 
 static bool reads_large_file(const struct download *d)
@@ -263,7 +276,7 @@ static bool supply(struct download *d, const struct walk_step *want, struct err 
 	struct slice block;
 
 	if (!get_block(d, want, &block, err))
-		return d->source.fault == CONTENT_DENIED && pass_denied(d, want);
+		return may_go_on(d) && skip(d, want, why_unread(d, want, err));
 	if (d->part.format == DOWNLOAD_WALK && !want->before_start) {
 		if (d->n_blocks++ == 0)
 			car_add_header(&d->piece, &d->node.cid);

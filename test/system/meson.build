@@ -228,6 +228,8 @@ foreach name, t : {
   'download_old_worker': ['download_test.py', ['OldWorker'], ['once', 'full']],
   'verified_download': ['verified_download_test.py', ['Damage', 'GatewayDamage', 'Trees', 'Sessions'], ['once', 'more']],
   'verified_download_remote': ['verified_download_test.py', ['RemoteDamage', 'PreviousRelease'], ['once', 'full']],
+  'partial_reads': ['partial_reads_test.py', ['Damaged', 'Unfinished'], ['once', 'more']],
+  'partial_reads_remote': ['partial_reads_test.py', ['RemoteDamaged', 'RemoteUnfinished', 'OldWorker'], ['once', 'full']],
   'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
   'gateway_blocks': ['gateway_blocks_test.py', ['Children', 'Stored', 'ManyNodes'], ['once', 'more']],
   'gateway_sites': ['gateway_sites_test.py', ['Sites'], ['once', 'more']],

@@ -37,7 +37,8 @@ class SharedRoot(OnKubo):
         self.assert_served(self.pin(late, mode="direct"), late)
         for dag in dags:
             self.assertFalse({"size", "had_content", "lost"} & set(p.ask("GET", f"/v1/pins/{dag}", key=bob).json))
-            self.assertEqual(p.ask("GET", f"/v1/pins/{dag}/content", key=bob, format="raw").status, 409)
+            self.assertEqual(p.ask("GET", f"/v1/pins/{dag}/content", key=bob, format="raw").status, 200)
+            self.assertEqual(p.ask("GET", f"/v1/pins/{dag}/content", key=bob, format="car").status, 409)
         p.stop()
         p.start()
         self.assertEqual(p.status(direct), "pinned")

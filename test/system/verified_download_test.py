@@ -142,6 +142,16 @@ class Damage(OnKubo):
             self.p.cli("get", pin, "-o", str(dest := self.dir / self.id()), code=1)
             self.assertFalse(dest.exists())
 
+    def test_two_damaged_copies_complete_each_other(self):
+        self.serve()
+        data, pin, files = self.damaged(self.nodes[:1])
+        leaves = self.nodes[0].ipfs("refs", self.get(pin)["cid"]).split()
+        for i in (4, 5, 6):
+            file = block_file(self.nodes[1 - i % 2], leaves[i])
+            files[file] = file.read_bytes()
+            corrupt(self.nodes[1 - i % 2], leaves[i])
+        self.assertTrue(self.p.ask("GET", f"/v1/pins/{pin}/content").body == data)
+
     def test_a_corrupt_directory_is_not_believed(self):
         self.serve(worker={"worker_stall_timeout": "1m"})
         site = make_site(self.dir / self.id())

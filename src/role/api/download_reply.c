@@ -220,11 +220,11 @@ static bool reply_unserved(const struct downloading *d, const struct err *why)
 		return reply_error(d->c, API_DENIED, why->text);
 	case CONTENT_MALFORMED:
 		return reply_error(d->c, API_INVALID, why->text);
+	case CONTENT_ABSENT:
+		return reply_error(d->c, API_CONFLICT, why->text);
 	case CONTENT_NODES:
 		break;
 	}
-	if (why->code == ERR_CORRUPT)
-		return reply_error(d->c, API_CONFLICT, why->text);
 	return reply_error(d->c, why->code == ERR_DENIED ? API_NODE_REFUSED : API_UNAVAILABLE,
 			   why->text);
 }
@@ -306,15 +306,17 @@ static bool find_holders(struct downloading *d, struct err *err)
 	const struct request request = { REQUEST_LIVE, &settings, &settings };
 	struct cid_view view;
 
+	d->holders.n = 0;
 	if (!store_copies(store, d->pin->cid, d->c->mem, &view, err))
 		return false;
 	holders_add(&d->holders, &request, &view, store_zones(store, d->c->mem), d->c->mem);
-	if (d->holders.n > 0 || d->pin->copies == 0)
-		return true;
-	/* Whether a copy in another zone is kept for it depends on the CID's other requests. */
-	if (!store_view(store, d->pin->cid, d->c->mem, &view, err))
-		return false;
-	holders_add(&d->holders, &request, &view, store_zones(store, d->c->mem), d->c->mem);
+	if (!holders_have(d->holders, HOLDER_WHOLE) && d->pin->copies > 0) {
+		/* Whether a copy in another zone is kept for it depends on the CID's other requests. */
+		if (!store_view(store, d->pin->cid, d->c->mem, &view, err))
+			return false;
+		holders_add(&d->holders, &request, &view, store_zones(store, d->c->mem), d->c->mem);
+	}
+	holders_add_unfinished(&d->holders, &request, &view, d->c->mem);
 	return true;
 }
 
@@ -325,11 +327,18 @@ static bool is_new(const struct downloading *d)
 	return age_us < NEW_PIN_US && age_us > -NEW_PIN_US;
 }
 
+static bool awaits_fetch(const struct downloading *d)
+{
+	if (holders_have(d->holders, HOLDER_WHOLE) || holders_have(d->holders, HOLDER_DAMAGED))
+		return false;
+	return is_new(d) && d->pin->status != STATUS_FAILED;
+}
+
 /* Kubo's pin/add returns when the content is there, so its clients read at once.  The slot that is held
  * limits how many of one owner's requests wait. */
 static bool await_holders(struct downloading *d, struct err *err)
 {
-	for (int i = 0; d->holders.n == 0 && is_new(d) && i < NEW_PIN_US / NEW_PIN_POLL_US; i++) {
+	for (int i = 0; awaits_fetch(d) && i < NEW_PIN_US / NEW_PIN_POLL_US; i++) {
 		usleep(NEW_PIN_POLL_US);
 		if (!find_holders(d, err))
 			return false;

@@ -1,0 +1,162 @@
+"""Of damaged and unfinished content only the bad part fails, and it is named, on real Kubo (rule R20).
+
+usage: partial_reads_test.py Damaged|Unfinished|RemoteDamaged|RemoteUnfinished|OldWorker
+"""
+
+import io
+import os
+import re
+import tarfile
+import urllib.parse
+
+import servers
+from distributed import Worker
+from scrub_test import block_file, corrupt
+from servers import until
+
+from content import tree_of
+
+
+class Site(servers.Story):
+    """A directory on one node.  Tests spoil `photo`, and the sixth block of `video`."""
+
+    worker_program = None
+    sizes = {"a": 100, "index.html": 50, "media/photo": 1000, "media/video": 5 << 20, "media/z": 600_000, "z": 9}
+    bad = ("media/photo", "media/video")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        kubos = servers.Kubos(cls.dir, 1, gateways=True)
+        cls.addClassCleanup(kubos.stop)
+        (cls.node,) = kubos.nodes
+        cls.gateway, cls.proxy = servers.free_port(), servers.free_port()
+        worker = {"worker_stall_timeout": "1s", "worker_retry_min": "1h", "worker_retry_max": "1h"}
+        options = {"gateway_listen": f"127.0.0.1:{cls.gateway}", "gateway_domain": "gw.test",
+                   "ipfs_cluster_proxy_listen": f"127.0.0.1:{cls.proxy}",
+                   "peer_suspect_after": "1m", "peer_down_after": "5m", "peer_grace": "1h"}
+        if cls.worker_program:
+            cls.p = servers.Pinfold(cls.dir, worker_embedded="false", **options).start()
+            cls.addClassCleanup(cls.p.stop)
+            remote = Worker(cls.dir / "worker", [cls.p.url], cls.p.owner_key("ops", "worker"), [cls.node.url], **worker)
+            remote.command[0] = cls.worker_program
+            cls.addClassCleanup(remote.start().stop)
+        else:
+            cls.p = servers.Pinfold(cls.dir, [cls.node.url], **options, **worker).start()
+            cls.addClassCleanup(cls.p.stop)
+        until(lambda: any(peer["up"] for peer in cls.p.peers()), "the node is up")
+
+    def setUp(self):
+        self.owner = os.urandom(4).hex()
+        self.key = self.p.owner_key(self.owner)
+
+    def store(self, *flags, more=()):
+        self.files = {name: os.urandom(size) for name, size in self.sizes.items()} | dict(more)
+        self.home = self.dir / os.urandom(4).hex()
+        for name, data in self.files.items():
+            (self.home / "site" / name).parent.mkdir(parents=True, exist_ok=True)
+            (self.home / "site" / name).write_bytes(data)
+        self.root = self.node.ipfs("add", "-rQ", "--pin=false", "--cid-version=1", *flags, self.home / "site").strip()
+        self.blocks = [self.cid_at("media/photo"), self.node.ipfs("refs", self.cid_at("media/video")).split()[5]]
+        self.good = {name: data for name, data in self.files.items() if name not in self.bad}
+
+    def cid_at(self, path):
+        return self.node.rpc("block/stat", arg=f"/ipfs/{self.root}/{path}").json["Key"]
+
+    def ask(self, route="", **query):
+        return self.p.ask("GET", f"/v1/pins/{self.pin}{route}?{urllib.parse.urlencode(query)}", key=self.key)
+
+    def cli(self, *args, code=0):
+        return self.p.cli(*args, code=code, PINFOLD_KEY=self.key)
+
+    def visit(self, path, **headers):
+        return servers.ask(self.gateway, "GET", f"/ipfs/{self.root}/{path}", None, headers)
+
+    def saved(self):
+        return {name: data for name, data in tree_of(self.home / "out").items() if data is not None}
+
+    def assert_only_the_bad_files_fail(self, why):
+        for name, data in self.good.items():
+            reply = self.ask("/content", path=name)
+            self.assertTrue(reply.body == data, reply.body[:200])
+        self.assertIn(f"{self.blocks[0]} {why}", self.cli("cat", f"{self.pin}/media/photo", code=1).stderr)
+        told = self.cli("get", self.pin, "-o", str(self.home / "out"), code=1).stderr
+        self.assertTrue(self.saved() == self.good, told)
+        with tarfile.open(fileobj=io.BytesIO(self.ask("/content", format="tar").body)) as tar:
+            files = {m.name.partition("/")[2]: tar.extractfile(m).read() for m in tar if m.isfile()}
+        notes = "".join(files.pop(f"NOT-INCLUDED-{n}.txt").decode() for n in (1, 2))
+        self.assertTrue(files == self.good)
+        for name, block in zip(self.bad, self.blocks, strict=True):
+            self.assertRegex(told, f"skipped .*/{name}: .*{block} {why}")
+            self.assertRegex(notes, f"/{name} was left out .*{block} {why}")
+        return told
+
+
+class Damaged(Site):
+    def damage(self, spoil=corrupt):
+        self.pin = self.p.pin(self.root, self.key)
+        until(lambda: self.ask().json["status"] == "pinned", "it is pinned")
+        for block in self.blocks:
+            spoil(self.node, block)
+        self.assertEqual(self.ask("/content", path="media/photo").status, 409)
+        until(lambda: self.ask().json.get("lost"), "the read has led to a check")
+
+    def test_only_the_bad_files_fail(self):
+        for spoil in (corrupt, lambda node, cid: block_file(node, cid).unlink()):
+            self.store()
+            self.damage(spoil)
+            self.assert_only_the_bad_files_fail("is corrupt or missing")
+
+
+class Unfinished(Site):
+    def fail_once(self, root):
+        self.pin = self.p.pin(root, self.key)
+        until(lambda: any(c["state"] == "error" for c in self.ask().json["copies"]), "an attempt has failed")
+
+    def withhold(self):
+        self.node.ipfs("block", "rm", *self.blocks)
+        self.fail_once(self.root)
+
+    def test_its_owner_saves_what_has_arrived_and_adds_the_rest_later(self):
+        self.store()
+        self.withhold()
+        told = self.assert_only_the_bad_files_fail("has not arrived")
+        self.assertEqual(self.visit("a").status, 404)
+        self.assertEqual(self.p.ask("GET", f"/v1/pins/{self.pin}/content?path=a").status, 404)
+        self.assertFalse({"size", "lost", "had_content"} & set(self.ask().json))
+        self.assertNotIn("cannot serve", self.p.log.read_text())
+        self.node.ipfs("add", "-rQ", "--pin=false", "--cid-version=1", self.home / "site")
+        os.rename(*re.search(r"rename (\S+) to (\S+)", told).groups())
+        self.cli("get", self.pin, "-o", str(self.home / "out"))
+        self.assertTrue(self.saved() == self.files)
+
+    def test_other_layouts(self):
+        for flags in (["--raw-leaves=false", "--max-directory-links=2", "--max-hamt-fanout=8"], ["--hash=blake3"]):
+            self.store(*flags, more={"b": b"twice", "media/q": b"twice"})
+            self.withhold()
+            self.assert_only_the_bad_files_fail("has not arrived")
+
+    def test_the_deny_list_applies(self):
+        self.store()
+        self.withhold()
+        self.p.ask("POST", "/v1/deny", {"cid": self.cid_at("media")})
+        self.assertEqual([self.ask("/content", path=path).status for path in ("a", "media/z")], [200, 403])
+
+
+class RemoteDamaged(Damaged):
+    worker_program = servers.PROGRAM
+
+
+class RemoteUnfinished(Unfinished):
+    worker_program = servers.PROGRAM
+
+
+class OldWorker(Damaged, Unfinished):
+    @classmethod
+    def setUpClass(cls):
+        cls.worker_program = servers.released_program("ab974c57")
+        super().setUpClass()
+
+
+if __name__ == "__main__":
+    servers.main()
