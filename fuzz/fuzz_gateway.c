@@ -1,6 +1,6 @@
 /* What downloads and the gateway decode: a host and a path, a Range, and the replies of a node. */
+#include "content/byte_range.h"
 #include "fuzz_target.h"
-#include "role/api/byte_range.h"
 #include "role/api/ipfs_gateway/target.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -196,14 +196,31 @@ static bool reports_damage(struct forward *f)
 	return kubo_classify(500, text) == KUBO_CORRUPT;
 }
 
+/* Sets *why only if it fails. */
+static bool precheck(const struct forward *f, const struct forward_request *r, struct err *why)
+{
+	struct cid root;
+	struct err err;
+
+	if (failover_kind(&f->failover) == HOLDER_WHOLE)
+		return true;
+	if (cid_parse(slice_str(r->root), &root, NULL, &err) &&
+	    precheck_holder(&f->failover, &root, r->dag_path, r->precheck, &err))
+		return true;
+	*why = err;
+	return false;
+}
+
 /* A client can provoke a server error, so that is not held against the node. */
 bool forward_start(struct forward *f, const struct forward_request *request, struct arena *mem,
 		   struct err *err)
 {
+	struct err unverified = { 0 };
+
 	while (failover_next(&f->failover)) {
 		bool answered;
 
-		if (failover_kind(&f->failover) != HOLDER_WHOLE)
+		if (!precheck(f, request, &unverified))
 			continue;
 		answered = ask_holder(f, request, mem, err);
 		if (answered ? reports_damage(f) : f->bad_content)
@@ -214,6 +231,8 @@ bool forward_start(struct forward *f, const struct forward_request *request, str
 			failover_blame(&f->failover, err);
 		node_call_free(TAKE(f->call));
 	}
+	if (unverified.code != ERR_NONE)
+		return err_set(err, ERR_UNAVAILABLE, "%s", unverified.text);
 	if (f->bad_content)
 		return err_set(err, ERR_UNAVAILABLE, "the content is malformed or incomplete");
 	return failover_give_up(&f->failover, err);

@@ -9,20 +9,21 @@
  */
 #pragma once
 
-#include "content/holders.h"
+#include "content/precheck.h"
 #include "kubo/gateway_call.h"
 
 #define FORWARD_ORIGIN "localhost:8080" /* a node is asked for an own origin below this host */
 
 struct forward_request {
 	bool head;
-	bool only_if_cached;   /* the client has asked for that itself */
-	bool unpinned;         /* its DAG may be incomplete, which is no fault of the node */
-	const char *root;      /* a CID */
-	bool own_origin;       /* the client used a subdomain; `root` is a DNS label */
-	struct slice path;     /* below the root, escaped; with the query */
-	struct slice dag_path; /* the same of dag_path_clean() */
-	struct slice headers;  /* each as "\nName: value" */
+	bool only_if_cached;      /* the client has asked for that itself */
+	bool unpinned;            /* its DAG may be incomplete, which is no fault of the node */
+	const char *root;         /* a CID */
+	bool own_origin;          /* the client used a subdomain; `root` is a DNS label */
+	struct slice path;        /* below the root, escaped; with the query */
+	struct slice dag_path;    /* the same of dag_path_clean() */
+	struct slice headers;     /* each as "\nName: value" */
+	struct precheck precheck; /* what is verified before a damaged copy answers */
 };
 
 struct forward { /* zeroed at first, but for `failover` */

@@ -3,6 +3,7 @@ content = declare_dependency(
   link_with: static_library('content',
     'block_source.c',
     'block_stream.c',
+    'byte_range.c',
     'car_screen.c',
     'dag_lookup.c',
     'dag_path.c',
@@ -17,6 +18,7 @@ content = declare_dependency(
     'memo.c',
     'names.c',
     'node_copy.c',
+    'precheck.c',
     'published.c',
     'resolve.c',
     'root_pin.c',
@@ -26,6 +28,7 @@ content = declare_dependency(
     include_directories: inc, dependencies: content_needs),
   include_directories: inc, dependencies: content_needs)
 
+test('content/byte_range', executable('byte_range_test', 'byte_range_test.c', dependencies: [content, cmocka]), suite: 'unit')
 test('content/holders', executable('holders_test', 'holders_test.c', dependencies: [content, cmocka]), suite: 'unit')
 test('content/links', executable('links_test', 'links_test.c', dependencies: [content, cmocka]), suite: 'unit')
 test('content/traffic_meter', executable('traffic_meter_test', 'traffic_meter_test.c',

@@ -109,6 +109,7 @@ struct candidate { /* a pin that could pay for the traffic, unless its owner is 
 
 struct root {
 	struct publication publication; /* without a payer */
+	struct holders direct;          /* of its direct pins, if only these have a whole copy */
 	struct candidate *candidates;   /* the oldest first */
 	size_t n_candidates;
 };
@@ -218,6 +219,8 @@ static bool look_up(struct published *p, const struct cid *v1, struct arena *kee
 			      .candidates =
 				      arena_new_array(keep, struct candidate, found.n_candidates),
 			      .n_candidates = found.n_candidates };
+	if (!holders_have(publication->holders, HOLDER_WHOLE) && holders_have(direct, HOLDER_WHOLE))
+		out->direct = holders_copy(direct, keep);
 	for (size_t i = 0; i < found.n_candidates; i++) {
 		out->candidates[i] = found.candidates[i];
 		out->candidates[i].owner = arena_copy(keep, found.candidates[i].owner);
@@ -252,6 +255,7 @@ bool published_find(struct published *p, const struct cid *root, bool root_block
 		    struct publication *out, struct err *err)
 {
 	const struct cid v1 = cid_as_v1(root);
+	const struct root *known;
 	uint64_t epoch;
 	CLEANUP(cached_release) struct cached *entry = cache_get(p->roots, cid_slice(&v1), &epoch);
 
@@ -265,8 +269,13 @@ bool published_find(struct published *p, const struct cid *root, bool root_block
 		if (found->publication.holders.n > 0)
 			cache_put(p->roots, cid_slice(&v1), entry, PUBLISHED_CACHE_US, epoch);
 	}
-	*out = copy_of(((const struct root *)entry->value)->publication, mem);
-	return find_payer(p, entry->value, root_block, mem, out, err);
+	known = entry->value;
+	*out = copy_of(known->publication, mem);
+	if (root_block && known->direct.n > 0) {
+		out->holders = holders_copy(known->direct, mem);
+		out->root_only = true;
+	}
+	return find_payer(p, known, root_block, mem, out, err);
 }
 
 /* ---- names ---- */

@@ -107,6 +107,50 @@ class Damaged(Site):
             self.damage(spoil)
             self.assert_only_the_bad_files_fail("is corrupt or missing")
 
+    def assert_the_site_is_up(self):
+        until(lambda: self.visit("media/photo").status == 502, "the gateway knows of the damage")
+        for name, data in self.good.items():
+            self.assertTrue(self.visit(name).body == data, name)
+        self.assertEqual(self.visit("").body, self.files["index.html"])
+        self.assertIn(b"photo", self.visit("media/").body)
+        self.assertEqual(self.visit("media/video", Range="bytes=-10").body, self.files["media/video"][-10:])
+        for name, block in zip(self.bad, self.blocks, strict=True):
+            reply = self.visit(name)
+            self.assertEqual((reply.status, reply.headers["Cache-Control"]), (502, "no-store"))
+            self.assertIn(f"{block} is corrupt", reply.body.decode())
+        expected = {"nothing": 404, "?format=raw": 200, "media/z?format=car": 200, "media?format=car": 502,
+                    "media?format=tar": 502, "media/photo?format=raw": 502}
+        self.assertEqual({path: self.visit(path).status for path in expected}, expected)
+        self.assertEqual(self.visit("media/video", Range="bytes=0-9", **{"If-Range": '"other"'}).status, 502)
+
+    def set_hash_on_read(self, value):
+        self.node.configure("Datastore.HashOnRead", value)
+        self.node.restart()
+        until(lambda: self.p.peers()[0]["up"] and self.ask("/stat").status == 200, "the node is back")
+
+    def test_the_gateway_serves_only_verified_bytes(self):
+        self.store(more={"huge": bytes(257 << 20)})
+        del self.good["huge"]
+        self.damage()
+        self.assert_the_site_is_up()
+        self.assertIn(b"too large to be verified", self.visit("huge").body)
+        self.assertEqual(self.visit("huge", Range="bytes=5-9").body, bytes(5))
+        self.set_hash_on_read(True)
+        self.addCleanup(self.set_hash_on_read, False)
+        self.p.cli("peer", "check", code=1)
+        until(lambda: servers.ask(self.gateway, "HEAD", f"/ipfs/{self.root}/huge").status == 200, "Kubo verifies it")
+        self.assert_the_site_is_up()
+
+    def test_a_corrupt_index_or_rule_is_not_believed(self):
+        self.store(more={"_redirects": b"/old /a 200\n"})
+        self.damage()
+        origin = {"Host": f"{self.root}.ipfs.gw.test"}
+        self.assertEqual(servers.ask(self.gateway, "GET", "/old", None, origin).body, self.files["a"])
+        block_file(self.node, self.cid_at("_redirects")).write_bytes(b"/old /z 200\n")
+        corrupt(self.node, self.cid_at("index.html"))
+        for path in ("/old", "/"):
+            self.assertEqual(servers.ask(self.gateway, "GET", path, None, origin).status, 502)
+
 
 class Unfinished(Site):
     def fail_once(self, root):

@@ -4,10 +4,10 @@
 #include <unistd.h>
 
 #include "base/percent.h"
+#include "content/byte_range.h"
 #include "content/dag_path.h"
 #include "model/excerpt.h"
 #include "model/utf8.h"
-#include "role/api/byte_range.h"
 #include "role/api/pin_json.h"
 #include "role/api/relay.h"
 #include "role/api/resume.h"

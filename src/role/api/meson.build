@@ -6,7 +6,6 @@ api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',
     'bulk_pace.c',
-    'byte_range.c',
     'call.c',
     'call_audit.c',
     'console/cookie.c',
@@ -112,7 +111,7 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['bulk_pace', 'byte_range',
+foreach t : ['bulk_pace',
     'ipfs_gateway/page_links', 'ipfs_gateway/redirects',
     'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'router',
   'slot_wait']

@@ -197,6 +197,7 @@ static void make_request(struct serving *s, const char *label)
 	cid_text(&s->root, 0, root);
 	r->head = s->req->method == METHOD_HEAD;
 	r->only_if_cached = gateway_only_if_cached(s->req);
+	r->precheck = gateway_precheck_of(s->req);
 	r->unpinned = s->unpinned;
 	r->own_origin = gateway_target_has_origin(&s->target) && label;
 	r->root = r->own_origin       ? label

@@ -62,7 +62,7 @@ static bool forward_rewritten(struct serving *s, struct redirect rule)
 	s->request.path = s->target.path;
 	s->request.dag_path = s->target.dag_path;
 	if (rule.status != 200) /* an error page is sent whole, and on no condition */
-		s->request.headers = SLICE_LIT("");
+		s->request.headers = s->request.precheck.range = SLICE_LIT("");
 	if (!source_forward(s, &why))
 		return !serving_bad_gateway(s, &why);
 	if (s->forward.head.status == 200)
@@ -81,6 +81,11 @@ bool site_apply_redirects(struct serving *s, bool *replied, struct err *err)
 		return true;
 	if (!gateway_target_has_origin(&s->target))
 		return true;
+	if (!precheck_holder(&s->forward.failover, &s->root, SLICE_LIT("/_redirects"),
+			     (struct precheck){ .scope = PRECHECK_PAGE }, &why)) {
+		*replied = serving_bad_gateway(s, &why);
+		return true;
+	}
 	if (!read_rules(s, &file, replied, err))
 		return false;
 	if (!redirects_match(buf_slice(&file), s->target.dag_path, s->req->mem, &rule, &why)) {

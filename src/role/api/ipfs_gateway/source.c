@@ -22,6 +22,17 @@ static bool is_recursive(const struct publication *p)
 	return p->holders.n > 0 && !p->root_only;
 }
 
+static bool is_whole(const struct publication *p)
+{
+	return holders_have(p->holders, HOLDER_WHOLE);
+}
+
+/* No pin above it could serve it better. */
+static bool suffices(const struct publication *p)
+{
+	return is_recursive(p) && is_whole(p) && p->payer.len > 0;
+}
+
 /* *out has no holders if the route may no longer be served. */
 static bool check_route(struct serving *s, struct link_route route, struct publication *out,
 			struct err *err)
@@ -44,6 +55,8 @@ static bool is_better(const struct publication *p, const struct publication *tha
 		return true;
 	if (p->payer.len == 0)
 		return false;
+	if (than->payer.len > 0 && is_whole(p) != is_whole(than))
+		return is_whole(p);
 	return than->payer.len == 0 || p->payer_since < than->payer_since;
 }
 
@@ -79,7 +92,7 @@ bool source_find(struct serving *s, struct err *err)
 	if (!published_find(s->api->published, &s->root, asks_for_root_block(s), s->req->mem,
 			    &s->source, err))
 		return false;
-	if (!(is_recursive(&s->source) && s->source.payer.len > 0) && !find_parent(s, err))
+	if (!suffices(&s->source) && !find_parent(s, err))
 		return false;
 	if (is_recursive(&s->source)) {
 		s->route = link_route_extend(s->route, &s->root, s->req->mem);
@@ -172,6 +185,13 @@ static bool remember_links(struct serving *s, struct err *err)
 	return true;
 }
 
+static bool is_unverified(const struct serving *s)
+{
+	if (s->request.head || failover_kind(&s->forward.failover) == HOLDER_WHOLE)
+		return false;
+	return !gateway_precheck_covers(s->request.precheck, &s->forward.head);
+}
+
 bool source_forward(struct serving *s, struct err *err)
 {
 	struct arena *mem = s->req->mem;
@@ -186,6 +206,10 @@ bool source_forward(struct serving *s, struct err *err)
 		s->forward.failover.owner = s->source.owner;
 	}
 	while (forward_start(&s->forward, &s->request, mem, err)) {
+		if (is_unverified(s))
+			return err_set(err, ERR_UNAVAILABLE,
+				       "no node has a whole copy, and this form of reply cannot be "
+				       "verified");
 		if (remember_links(s, err))
 			return true;
 		failover_blame(&s->forward.failover, err);

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <strings.h>
 
+#include "content/byte_range.h"
 #include "content/dag_path.h"
 #include "net/url.h"
 
@@ -375,4 +376,32 @@ void gateway_reply_head(const struct gateway_head *head, const struct gateway_ta
 				     head->status >= 500 || head->status == 429
 					     ? SLICE_LIT("no-store")
 					     : SLICE_LIT(NAME_CACHE_CONTROL));
+}
+
+struct precheck gateway_precheck_of(const struct http_request *req)
+{
+	const enum gateway_format format = gateway_format_of(req);
+	const struct slice *range = http_header_get(req, "Range");
+	struct precheck page = { .scope = PRECHECK_PAGE };
+
+	if (format != FORMAT_WEB)
+		return (struct precheck){ .scope = format == FORMAT_RAW ? PRECHECK_BLOCK
+									: PRECHECK_DAG };
+	if (range && !http_header_get(req, "If-Range"))
+		page.range = *range;
+	return page;
+}
+
+bool gateway_precheck_covers(struct precheck checked, const struct gateway_head *head)
+{
+	const enum reply_form form = gateway_reply_form(head);
+
+	if (head->status / 100 != 2 || checked.scope == PRECHECK_DAG || form == REPLY_BLOCK)
+		return true;
+	if (checked.scope == PRECHECK_BLOCK || form == REPLY_CAR || form == REPLY_TAR)
+		return false;
+	if (head->status == 206 || gateway_reply_is_generated(head))
+		return true;
+	return byte_range_parse(checked.range, head->sized ? head->length : UINT64_MAX).status !=
+	       206;
 }

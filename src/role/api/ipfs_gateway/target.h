@@ -1,6 +1,7 @@
 /* target.h -- what a request to the gateway names, and which headers cross it.  Pure. */
 #pragma once
 
+#include "content/precheck.h"
 #include "kubo/gateway_call.h"
 #include "model/cid.h"
 #include "model/ipns.h"
@@ -95,6 +96,12 @@ enum reply_form {
 
 /* What a node's reply of status 2xx or 304 holds. */
 enum reply_form gateway_reply_form(const struct gateway_head *head);
+
+/* What must be verified before a damaged copy answers the request. */
+struct precheck gateway_precheck_of(const struct http_request *req);
+
+/* False if the node has understood the request differently, and sends more than that. */
+bool gateway_precheck_covers(struct precheck checked, const struct gateway_head *head);
 
 /* Whether the reply is a page that Kubo has made of a directory or of a DAG node. */
 bool gateway_reply_is_generated(const struct gateway_head *head);

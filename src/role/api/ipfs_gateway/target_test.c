@@ -182,9 +182,56 @@ static void the_content_path_of_a_reply_is_below_the_name(void **state UNUSED)
 	}
 }
 
+static void a_reply_must_stay_within_what_was_verified(void **state UNUSED)
+{
+	static const struct {
+		const char *range, *etag;
+		enum precheck_scope scope;
+		unsigned status;
+		bool covered;
+	} cases[] = {
+		{ .scope = PRECHECK_PAGE,
+		  .range = "",
+		  .etag = "c",
+		  .status = 200,
+		  .covered = true },
+		{ .scope = PRECHECK_PAGE, .range = "", .etag = "c.x-tar", .status = 200 },
+		{ .scope = PRECHECK_DAG,
+		  .range = "",
+		  .etag = "c.car",
+		  .status = 200,
+		  .covered = true },
+		{ .scope = PRECHECK_BLOCK, .range = "", .etag = "c", .status = 200 },
+		{ .scope = PRECHECK_BLOCK,
+		  .range = "",
+		  .etag = "",
+		  .status = 404,
+		  .covered = true },
+		{ .scope = PRECHECK_PAGE, .range = "bytes=0-1", .etag = "c", .status = 200 },
+		{ .scope = PRECHECK_PAGE,
+		  .range = "bytes=0-1",
+		  .etag = "c",
+		  .status = 206,
+		  .covered = true },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct http_header etag = { .name = SLICE_LIT("Etag"),
+						  .value = slice_str(cases[i].etag) };
+		const struct gateway_head head = { .status = cases[i].status,
+						   .headers = &etag,
+						   .n_headers = 1 };
+		const struct precheck checked = { .scope = cases[i].scope,
+						  .range = slice_str(cases[i].range) };
+
+		assert_int_equal(gateway_precheck_covers(checked, &head), cases[i].covered);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_reply_must_stay_within_what_was_verified),
 		cmocka_unit_test(finds_the_root_and_its_path),
 		cmocka_unit_test(only_a_foreign_domain_may_be_a_site),
 		cmocka_unit_test(the_query_decides_the_format_before_accept),

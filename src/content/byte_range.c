@@ -1,4 +1,4 @@
-#include "role/api/byte_range.h"
+#include "content/byte_range.h"
 
 #include "net/http.h"
 
