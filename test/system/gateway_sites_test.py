@@ -6,7 +6,8 @@ import os
 
 import servers
 from follow_test import Following
-from servers import until
+from scrub_test import corrupt
+from servers import stays, until
 
 RULES = """# a comment
 /old /index.html
@@ -70,6 +71,16 @@ class Sites(Following):
     def get(self, host, path, method="GET", **headers):
         headers = {name.replace("_", "-"): value for name, value in headers.items()}
         return servers.ask(self.port, method, path, None, {"Host": host, **headers})
+
+    def test_a_name_outlasts_damage_to_its_only_version(self):
+        name, photo = self.new_name(), os.urandom(100)
+        root = self.publish(name, self.store({"index.html": INDEX, "photo": photo}))
+        self.p.cli("follow", "add", name, "--wait")
+        until(lambda: self.get("127.0.0.1", f"/ipns/{name}/").status == 200, "the name is served")
+        corrupt(self.node, servers.cid_of(photo))
+        self.p.cli("pin", "verify", root, "--wait", code=1)
+        stays(lambda: self.get("127.0.0.1", f"/ipns/{name}/").body == INDEX, "the site is up", 2)
+        until(lambda: self.get("127.0.0.1", f"/ipns/{name}/photo").status == 502, "the photo fails")
 
     def test_rules_apply_to_missing_paths_on_a_site_s_own_origin(self):
         for host in self.origins:

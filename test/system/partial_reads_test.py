@@ -151,6 +151,15 @@ class Damaged(Site):
         for path in ("/old", "/"):
             self.assertEqual(servers.ask(self.gateway, "GET", path, None, origin).status, 502)
 
+    def test_a_followed_name_stays_up(self):
+        self.store()
+        self.node.ipfs("name", "publish", "--allow-offline", self.root)
+        self.cli("follow", "add", self.node.id, "--wait")
+        site = f"/ipns/{self.node.id}/"
+        until(lambda: servers.ask(self.gateway, "GET", site).status == 200, "the name is served")
+        self.damage()
+        servers.stays(lambda: servers.ask(self.gateway, "GET", site).body == self.files["index.html"], "it is up", 2)
+
 
 class Unfinished(Site):
     def fail_once(self, root):

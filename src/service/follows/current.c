@@ -2,6 +2,8 @@
 
 #include <inttypes.h>
 
+#include "store/shown.h"
+
 #define PAGE 4
 
 static struct doc_name listing_name(struct slice name, const char *key)
@@ -19,6 +21,8 @@ struct search {
 	struct arena *mem;
 	const struct owner_pin *found;
 	const struct owner_pin *fallback; /* an older version, in case no listed one is left */
+	const struct owner_pin
+		*degraded; /* a listed one that is no longer pinned: the last resort */
 };
 
 static bool servable(struct search *s, struct slice owner, struct ulid id,
@@ -33,6 +37,29 @@ static bool servable(struct search *s, struct slice owner, struct ulid id,
 	if (allowed && s->filter && !s->filter(s->ctx, pin, &allowed, err))
 		return false;
 	*out = allowed ? pin : NULL;
+	return true;
+}
+
+static bool try_degraded(struct search *s, struct slice owner, struct ulid id, struct err *err)
+{
+	const struct owner_pin *pin;
+	struct cid_view view;
+	bool allowed = false;
+
+	if (!store_find(s->docs->store, owner, id, s->mem, &pin, err))
+		return false;
+	if (!pin || pin->mode == PIN_DIRECT || version_state_of(pin) == VERSION_PINNED)
+		return true;
+	if (!store_copies(s->docs->store, pin->cid, s->mem, &view, err))
+		return false;
+	for (size_t i = 0; i < view.n_copies; i++) {
+		const struct copy_use use = row_use(pin, &view.copies[i]);
+
+		allowed |= use.serves || use.serves_damaged;
+	}
+	if (allowed && s->filter && !s->filter(s->ctx, pin, &allowed, err))
+		return false;
+	s->degraded = allowed ? pin : NULL;
 	return true;
 }
 
@@ -56,7 +83,9 @@ static bool try_listing(struct search *s, const json_t *body, struct err *err)
 		if (ulid_cmp(&f->versions[i].pin, &listing.pin) != 0 &&
 		    !servable(s, f->owner, f->versions[i].pin, &s->fallback, err))
 			return false;
-	return true;
+	if (s->found || s->fallback || s->degraded)
+		return true;
+	return try_degraded(s, f->owner, listing.pin, err);
 }
 
 bool follows_current_pin(const struct documents *docs, struct slice name, follow_filter *filter,
@@ -86,6 +115,8 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 		n = json_object_size(page);
 	}
 	*out = s.found ? s.found : s.fallback;
+	if (!*out)
+		*out = s.degraded;
 	return true;
 }
 

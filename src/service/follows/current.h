@@ -7,7 +7,9 @@
  * does not count hides no other.  An owner therefore cannot make a name serve anything older than
  * another owner's own newest version (rule R15).
  *
- * A lookup takes three reads, and two more for each listing that it passes over.
+ * If no version is pinned, a listed one that still has a copy is used, even a damaged copy (rule R20).
+ *
+ * A lookup takes three reads, and up to four more for each listing that it passes over.
  */
 #pragma once
 
