@@ -1,7 +1,6 @@
 #include "content/dag_lookup.h"
 
 #include "base/percent.h"
-#include "dag/unixfs.h"
 #include "kubo/classify.h"
 #include "json/json_reader.h"
 
@@ -114,16 +113,22 @@ static bool follow(struct block_source *source, struct slice block, struct slice
 	return true;
 }
 
-static void describe(struct slice block, struct dag_node *out)
+enum dag_type dag_type_of(enum unixfs_kind kind)
 {
 	static const enum dag_type types[] = { [UNIXFS_FILE] = DAG_FILE,
 					       [UNIXFS_DIRECTORY] = DAG_DIRECTORY,
 					       [UNIXFS_SYMLINK] = DAG_SYMLINK };
+
+	return types[kind];
+}
+
+static void describe(struct slice block, struct dag_node *out)
+{
 	struct unixfs_node node;
 	struct err ignored;
 	const bool is_unixfs = unixfs_decode(&out->cid, block, &node, &ignored);
 
-	out->type = is_unixfs ? types[node.kind] : DAG_BLOCK;
+	out->type = is_unixfs ? dag_type_of(node.kind) : DAG_BLOCK;
 	out->size = is_unixfs ? node.size : block.len;
 	out->block_size = block.len;
 }

@@ -2,11 +2,15 @@
 #pragma once
 
 #include "content/block_source.h"
+#include "dag/unixfs.h"
 
 enum dag_type { DAG_ABSENT, DAG_FILE, DAG_DIRECTORY, DAG_SYMLINK, DAG_BLOCK /* not UnixFS */ };
 
 /* "file", "directory" and so on. */
 const char *dag_type_name(enum dag_type type);
+
+/* The type of a UnixFS node. */
+enum dag_type dag_type_of(enum unixfs_kind kind);
 
 struct dag_node {
 	enum dag_type type;

@@ -37,6 +37,8 @@ bool download_find(struct download *d, const struct cid *root, struct slice path
 		return false;
 	cid_text(root, 0, text);
 	d->path = arena_printf(d->mem, "%s%s", text, percent_encode(path, d->mem));
+	d->root = *root;
+	d->dag_path = arena_copy(d->mem, path);
 	*out = d->node;
 	return true;
 }

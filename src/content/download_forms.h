@@ -1,4 +1,4 @@
-/* download_forms.h -- the three ways in which download.c makes a body; private to this folder. */
+/* download_forms.h -- the ways in which download.c makes a body; private to this folder. */
 #pragma once
 
 #include "auth/bytes.h"
@@ -12,6 +12,8 @@ struct download {
 	struct block_source source;
 	struct dag_node node;
 	const char *path; /* that was found, from its root on, escaped */
+	struct cid root;
+	struct slice dag_path; /* the same below `root`, not escaped */
 	struct download_part part;
 
 	struct buf piece; /* ready for the caller */
@@ -45,6 +47,19 @@ bool download_fill_from_car(struct download *d, struct err *err) MUST_CHECK;
 
 /* A reply that Kubo makes, and that cannot be verified (download_kubo.c). */
 bool download_fill_from_kubo(struct download *d, struct err *err) MUST_CHECK;
+
+/* A listing from verified blocks, which an absent entry does not end (download_entries.c). */
+bool download_fill_with_entries(struct download *d, struct err *err) MUST_CHECK;
+
+struct download_entry {
+	struct slice name, cid, target;
+	enum dag_type type;
+	uint64_t size;
+	bool is_missing;
+};
+
+/* Appends one line of a listing. */
+void download_write_entry(struct buf *out, const struct download_entry *entry);
 
 /* Ends the call of download_fill_from_kubo(). */
 void download_close_call(struct download *d);

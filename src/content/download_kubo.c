@@ -1,7 +1,7 @@
 /* Listings, and the replies of the IPFS proxy that a node makes. */
 #include "content/download_forms.h"
+#include "content/precheck.h"
 #include "json/json_reader.h"
-#include "json/json_writer.h"
 
 enum { LS_DIRECTORY = 1, LS_FILE = 2, LS_SYMLINK = 4 };
 
@@ -12,18 +12,15 @@ static void write_entry(struct buf *out, const json_t *link)
 				   : kind == LS_FILE    ? DAG_FILE
 				   : kind == LS_SYMLINK ? DAG_SYMLINK
 							: DAG_BLOCK;
-	struct json_writer w = json_writer(out);
+	const struct download_entry entry = {
+		.name = json_slice(json_object_get(link, "Name")),
+		.cid = json_slice(json_object_get(link, "Hash")),
+		.target = json_slice(json_object_get(link, "Target")),
+		.type = type,
+		.size = (uint64_t)json_integer_value(json_object_get(link, "Size")),
+	};
 
-	json_begin_object(&w);
-	json_key_str(&w, "name", json_slice(json_object_get(link, "Name")));
-	json_key_str(&w, "cid", json_slice(json_object_get(link, "Hash")));
-	json_key_cstr(&w, "type", dag_type_name(type));
-	if (type == DAG_FILE)
-		json_key_i64(&w, "size", json_integer_value(json_object_get(link, "Size")));
-	if (type == DAG_SYMLINK)
-		json_key_str(&w, "target", json_slice(json_object_get(link, "Target")));
-	json_end_object(&w);
-	buf_add_byte(out, '\n');
+	download_write_entry(out, &entry);
 }
 
 static void take_entries(void *out, const json_t *object)
@@ -33,6 +30,14 @@ static void take_entries(void *out, const json_t *object)
 
 	for (size_t i = 0; i < json_array_size(links); i++)
 		write_entry(out, json_array_get(links, i));
+}
+
+static struct precheck precheck_of(enum download_format format)
+{
+	if (format == DOWNLOAD_KUBO_DAG_GET || format == DOWNLOAD_KUBO_FILES_STAT)
+		return (struct precheck){ .scope = PRECHECK_BLOCK };
+	return (struct precheck){ .scope = format == DOWNLOAD_KUBO_LS ? PRECHECK_ENTRIES
+								      : PRECHECK_DAG };
 }
 
 static bool open_call(struct download *d, struct err *err)
@@ -51,6 +56,9 @@ static bool open_call(struct download *d, struct err *err)
 		.idle_us = CONTENT_IDLE_US,
 	};
 
+	if (!precheck_holder(&d->source.failover, &d->root, d->dag_path,
+			     precheck_of(d->part.format), err))
+		return false;
 	d->entries = (struct kubo_objects){ .each = take_entries, .ctx = &d->piece };
 	return node_call_open(d->source.failover.link, &request, &d->call, err);
 }
@@ -88,9 +96,18 @@ static bool is_unencodable(const struct download *d, const struct err *err)
 	       kubo_classify(500, err->text) == KUBO_UNKNOWN;
 }
 
+static bool needs_own_listing(const struct download *d)
+{
+	if (d->part.format != DOWNLOAD_ENTRIES)
+		return false;
+	return d->walk || failover_kind(&d->source.failover) != HOLDER_WHOLE;
+}
+
 bool download_fill_from_kubo(struct download *d, struct err *err)
 {
-	while (!step_call(d, err)) {
+	while (!needs_own_listing(d)) {
+		if (step_call(d, err))
+			return true;
 		d->piece.len = 0;
 		download_close_call(d);
 		if (is_unencodable(d, err))
@@ -103,5 +120,5 @@ bool download_fill_from_kubo(struct download *d, struct err *err)
 		if (!block_source_fail_over(&d->source, err))
 			return false;
 	}
-	return true;
+	return download_fill_with_entries(d, err);
 }

@@ -9,6 +9,7 @@ content = declare_dependency(
     'dag_path.c',
     'download.c',
     'download_car.c',
+    'download_entries.c',
     'download_kubo.c',
     'download_walk.c',
     'forward.c',

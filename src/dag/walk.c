@@ -171,6 +171,7 @@ static bool follow_entry(struct walk *w, const struct dag_link *link, const char
 		return want(w, link, WALK_ENTRY);
 	w->seeking = false;
 	begin_step(w, WALK_REFUSED)->why = why;
+	w->step.cid = link->cid;
 	return true;
 }
 

@@ -42,7 +42,7 @@ struct walk_step { /* valid until the next one */
 	uint64_t dag_size;                   /* of a block and all below it, as the DAG claims */
 
 	/* Of WALK_WANT. */
-	struct cid cid;
+	struct cid cid; /* also of an entry that is refused for its name */
 	enum walk_role role;
 	bool whole;        /* all blocks below it are wanted too */
 	bool before_start; /* it only leads to the position at which the walk starts */

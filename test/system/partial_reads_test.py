@@ -89,6 +89,8 @@ class Site(servers.Story):
         for name, block in zip(self.bad, self.blocks, strict=True):
             self.assertRegex(told, f"skipped .*/{name}: .*{block} {why}")
             self.assertRegex(notes, f"/{name} was left out .*{block} {why}")
+        listed = {line.split()[0]: line.split()[1] for line in self.cli("ls", f"{self.pin}/media").stdout.splitlines()}
+        self.assertEqual([listed[name] for name in ("photo", "video", "z")], ["missing", "file", "file"])
         return told
 
 
@@ -151,14 +153,17 @@ class Damaged(Site):
         for path in ("/old", "/"):
             self.assertEqual(servers.ask(self.gateway, "GET", path, None, origin).status, 502)
 
-    def test_a_followed_name_stays_up(self):
+    def test_the_proxy_lets_kubo_decode_only_verified_blocks(self):
         self.store()
-        self.node.ipfs("name", "publish", "--allow-offline", self.root)
-        self.cli("follow", "add", self.node.id, "--wait")
-        site = f"/ipns/{self.node.id}/"
-        until(lambda: servers.ask(self.gateway, "GET", site).status == 200, "the name is served")
         self.damage()
-        servers.stays(lambda: servers.ask(self.gateway, "GET", site).body == self.files["index.html"], "it is up", 2)
+        headers = {"Authorization": f"Bearer {self.key}"}
+        for command in ("cat?", "get?compress=true&", "dag/get?", "dag/stat?"):
+            for path, status in (("media/z", 200), ("media/photo", 409)):
+                reply = servers.ask(self.proxy, "POST", f"/api/v0/{command}arg={self.root}/{path}", None, headers)
+                self.assertEqual(reply.status, status, (command, reply.body[:200]))
+        for command, status in (("ls?", 200), ("get?compress=true&", 409)):
+            reply = servers.ask(self.proxy, "POST", f"/api/v0/{command}arg={self.root}/media", None, headers)
+            self.assertEqual(reply.status, status, command)
 
 
 class Unfinished(Site):

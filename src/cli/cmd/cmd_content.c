@@ -165,7 +165,9 @@ static enum exit_code add_row(void *ctx, const json_t *entry)
 	l->rows = arena_grow(l->mem, l->rows, l->n, &l->cap, sizeof(*l->rows));
 	l->rows[l->n++] = (struct row){ {
 		target ? arena_printf(l->mem, "%s -> %s", name, target) : name,
-		member(l->mem, entry, "type", "?"),
+		json_is_true(json_object_get(entry, "missing"))
+			? "missing"
+			: member(l->mem, entry, "type", "?"),
 		member_size(l->mem, entry, "size"),
 		member(l->mem, entry, "cid", "?"),
 	} };
