@@ -5,9 +5,8 @@
 #include "interop/tar.h"
 #include "model/excerpt.h"
 
-#define STEPS_MAX      1024 /* for one piece */
-#define LARGE_BYTES    ((uint64_t)4 << 20)
-#define LINK_BYTES_MIN 32 /* what a link with a hash adds to the size of a DAG */
+#define STEPS_MAX   1024 /* for one piece */
+#define LARGE_BYTES ((uint64_t)4 << 20)
 
 static bool fail_as_malformed(struct download *d, const struct walk_step *step, struct err *err)
 {
@@ -196,20 +195,14 @@ static bool leave_out_probed(struct download *d, const char *why)
 	return true;
 }
 
-/* Such a block is not read, so that the probe costs a small fraction of the download.  If its link lies,
+/* A leaf is not read, so that the probe costs a small fraction of the download.  If its link lies,
  * the archive is cut there.  Of a copy that is not whole, the probe reads every block. */
-static bool claims_to_be_leaf(const struct walk_step *want)
-{
-	if (cid_codec(&want->cid) == CODEC_RAW)
-		return want->dag_size == want->size;
-	return want->dag_size > want->size && want->dag_size - want->size < LINK_BYTES_MIN;
-}
-
 static bool probe_part(struct download *d, const struct walk_step *want, struct err *err)
 {
 	struct slice block;
 
-	if (failover_kind(&d->source.failover) == HOLDER_WHOLE && claims_to_be_leaf(want)) {
+	if (failover_kind(&d->source.failover) == HOLDER_WHOLE &&
+	    unixfs_claims_leaf(&want->cid, want->size, want->dag_size)) {
 		if (!block_source_screen(&d->source, &want->cid, err))
 			return false;
 		walk_next(d->probe);

@@ -6,6 +6,7 @@ dag = declare_dependency(
     'block_links.c',
     'dag_pb.c',
     'protobuf_wire.c',
+    'survey.c',
     'unixfs.c',
     'walk.c',
     include_directories: inc, dependencies: dag_needs),

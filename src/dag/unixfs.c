@@ -176,6 +176,15 @@ bool unixfs_make_leaf(const struct cid *cid, struct slice data, struct buf *scra
 	return false;
 }
 
+bool unixfs_claims_leaf(const struct cid *cid, uint64_t size, uint64_t dag_size)
+{
+	const uint64_t link_bytes_min = 32; /* what a link with a hash adds to the size of a DAG */
+
+	if (cid_codec(cid) == CODEC_RAW)
+		return dag_size == size;
+	return dag_size > size && dag_size - size < link_bytes_min;
+}
+
 bool unixfs_is_leaf(const struct cid *cid, struct slice data)
 {
 	CLEANUP(buf_free) struct buf scratch = { 0 };

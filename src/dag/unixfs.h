@@ -47,6 +47,9 @@ bool unixfs_make_leaf(const struct cid *cid, struct slice data, struct buf *scra
 /* The same without the block. */
 bool unixfs_is_leaf(const struct cid *cid, struct slice data);
 
+/* Whether the link to a part of `size` bytes claims a DAG that is too small to have further links. */
+bool unixfs_claims_leaf(const struct cid *cid, uint64_t size, uint64_t dag_size);
+
 /* ---- sharded directories ---- */
 
 #define UNIXFS_HASH_BITS 64

@@ -12,6 +12,7 @@
 #include "base/rand.h"
 #include "dag/block_hash.h"
 #include "dag/protobuf_wire.h"
+#include "dag/survey.h"
 
 enum { DIRECTORY = 1, FILE_NODE = 2, SHARD = 5 };
 
@@ -289,9 +290,40 @@ static int tear_down(void **state UNUSED)
 	return 0;
 }
 
+static void assert_surveyed(struct child root, size_t max_blocks, const char *expected)
+{
+	struct survey s = survey_start(&root.cid, max_blocks);
+	CLEANUP(buf_free) struct buf paths = { 0 };
+
+	for (const struct survey_block *b = survey_next(&s); b; b = survey_next(&s)) {
+		survey_write_path(b, &paths);
+		buf_add_byte(&paths, ' ');
+		if (!b->is_leaf)
+			survey_give(&s, *(struct slice *)map_get(&blocks, cid_slice(&b->cid)));
+	}
+	buf_add_str(&paths, s.is_cut ? "cut" : "end");
+	assert_true(slice_ends_with(buf_slice(&paths), expected));
+	survey_free(&s);
+}
+
+static void a_survey_names_each_block_once(void **state UNUSED)
+{
+	const struct child file = NODE("f", FILE_NODE, leaf("", "1"), leaf("", "1"), leaf("", "2"));
+	const struct child sharded = NODE("d", SHARD, NODE("3", SHARD, leaf("Ax", "3")));
+	const struct child root = NODE("", DIRECTORY, sharded, file, leaf("z", "4"));
+	struct child bomb = leaf("last", "5");
+
+	assert_surveyed(root, 8, "/ /d /f /z /d /f /f /d/x end");
+	assert_surveyed(root, 3, "/ /d /f cut");
+	for (int i = 0; i < 100; i++)
+		bomb = NODE(arena_printf(mem, "%0300d", 0), DIRECTORY, bomb, bomb);
+	assert_surveyed(bomb, 101, "0/last end");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_survey_names_each_block_once),
 		cmocka_unit_test(unsafe_and_repeated_names_are_refused),
 		cmocka_unit_test(a_file_must_have_its_declared_size),
 		cmocka_unit_test(depth_and_empty_parts_cost_bounded_work),
