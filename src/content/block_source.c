@@ -31,11 +31,6 @@ bool block_source_link(struct block_source *s, struct err *err)
 	return block_source_fail(s, err->code == ERR_CORRUPT ? CONTENT_ABSENT : CONTENT_NODES);
 }
 
-const char *block_source_absence(const struct block_source *s)
-{
-	return s->failover.met_damage ? "is corrupt or missing" : "has not arrived";
-}
-
 static bool begin_block(struct block_source *s, const struct cid *cid, struct err *err)
 {
 	failover_rewind(&s->failover);
@@ -70,7 +65,7 @@ static bool fail_over_for(struct block_source *s, const struct cid *cid, struct 
 		return false;
 	cid_text(cid, 0, text);
 	return err_set(err, ERR_CORRUPT, "no node has a whole copy: block %s %s", text,
-		       block_source_absence(s));
+		       s->failover.met_damage ? "is corrupt or missing" : "has not arrived");
 }
 
 /* ---- kept blocks ---- */
@@ -254,6 +249,29 @@ bool block_source_preview(struct block_source *s, const struct cid *cid, struct 
 		return false;
 	s->outer_waited = true;
 	while (!recall(s, cid, false, out) && !read_alone(s, cid, out, err))
+		if (!fail_over_for(s, cid, err))
+			return false;
+	return true;
+}
+
+static bool measure(struct block_source *s, const struct cid *cid, uint64_t *size, struct err *err)
+{
+	struct slice block = { 0 };
+
+	if (failover_kind(&s->failover) != HOLDER_DAMAGED)
+		return block_stat(s->failover.link, cid, size, err);
+	if (!get_from_holder(s, cid, false, &block, err))
+		return false;
+	*size = block.len;
+	return true;
+}
+
+bool block_source_measure(struct block_source *s, const struct cid *cid, uint64_t *size,
+			  struct err *err)
+{
+	if (!begin_block(s, cid, err))
+		return false;
+	while (!measure(s, cid, size, err))
 		if (!fail_over_for(s, cid, err))
 			return false;
 	return true;

@@ -53,8 +53,9 @@ bool block_source_get_part(struct block_source *s, const struct cid *file,
 bool block_source_preview(struct block_source *s, const struct cid *cid, struct slice *out,
 			  struct err *err) MUST_CHECK;
 
-/* After CONTENT_ABSENT: "is corrupt or missing" or "has not arrived". */
-const char *block_source_absence(const struct block_source *s);
+/* Only the size of a block.  It is read and verified only on a damaged copy. */
+bool block_source_measure(struct block_source *s, const struct cid *cid, uint64_t *size,
+			  struct err *err) MUST_CHECK;
 
 /* Fails with CONTENT_DENIED if `cid` is on the deny list.  For blocks that are read in other ways. */
 bool block_source_screen(struct block_source *s, const struct cid *cid, struct err *err) MUST_CHECK;

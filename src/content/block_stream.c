@@ -125,3 +125,18 @@ bool block_read(struct node_link *link, const struct cid *cid, struct buf *out, 
 	}
 	return check_block(cid, buf_slice(out), err);
 }
+
+static void take_size(void *size, const json_t *object)
+{
+	*(uint64_t *)size = (uint64_t)json_integer_value(json_object_get(object, "Size"));
+}
+
+bool block_stat(struct node_link *link, const struct cid *cid, uint64_t *size, struct err *err)
+{
+	char text[CID_TEXT_MAX], command[CID_TEXT_MAX + 64];
+
+	*size = 0;
+	cid_text(cid, 0, text);
+	(void)snprintf(command, sizeof(command), "block/stat?offline=true&arg=%s", text);
+	return node_ask(link, command, CONTENT_IDLE_US, take_size, size, err);
+}

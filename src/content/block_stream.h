@@ -37,6 +37,10 @@ void block_stream_pop(struct block_stream *s);
 /* It may be called again. */
 void block_stream_close(struct block_stream *s);
 
+/* The size of one block, which is not verified. */
+bool block_stat(struct node_link *link, const struct cid *cid, uint64_t *size,
+		struct err *err) MUST_CHECK;
+
 /* Reads one block that block_can_check() into the empty `out`.  It fails as block_stream_peek() does. */
 bool block_read(struct node_link *link, const struct cid *cid, struct buf *out,
 		struct err *err) MUST_CHECK;

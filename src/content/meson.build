@@ -17,6 +17,7 @@ content = declare_dependency(
     'leaf_stream.c',
     'links.c',
     'memo.c',
+    'missing.c',
     'names.c',
     'node_copy.c',
     'precheck.c',

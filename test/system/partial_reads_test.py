@@ -91,6 +91,8 @@ class Site(servers.Story):
             self.assertRegex(notes, f"/{name} was left out .*{block} {why}")
         listed = {line.split()[0]: line.split()[1] for line in self.cli("ls", f"{self.pin}/media").stdout.splitlines()}
         self.assertEqual([listed[name] for name in ("photo", "video", "z")], ["missing", "file", "file"])
+        missing = {block["path"][1:]: block["cid"] for block in self.ask("/missing").json["missing"]}
+        self.assertEqual(missing, dict(zip(self.bad, self.blocks, strict=True)))
         return told
 
 
@@ -199,6 +201,18 @@ class Unfinished(Site):
         self.withhold()
         self.p.ask("POST", "/v1/deny", {"cid": self.cid_at("media")})
         self.assertEqual([self.ask("/content", path=path).status for path in ("a", "media/z")], [200, 403])
+        report = self.ask("/missing").json
+        self.assertEqual((report["missing"], report["complete"]), ([], False))
+
+    def test_the_search_is_bounded(self):
+        absent = [servers.cid_of(os.urandom(9)) for _ in range(11)]
+        root = self.node.put_node(*absent)
+        for _ in range(6):
+            root = self.node.put_node(*[root] * 100)
+        self.fail_once(root)
+        report = self.ask("/missing").json
+        self.assertEqual([block["cid"] for block in report["missing"]], absent[:10])
+        self.assertEqual((report["found_blocks"], report["complete"]), (7, False))
 
 
 class RemoteDamaged(Damaged):

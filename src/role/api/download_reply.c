@@ -6,6 +6,7 @@
 #include "base/percent.h"
 #include "content/byte_range.h"
 #include "content/dag_path.h"
+#include "content/missing.h"
 #include "model/excerpt.h"
 #include "model/utf8.h"
 #include "role/api/pin_json.h"
@@ -130,6 +131,30 @@ static bool reply_block_stat(struct call *c, const struct dag_node *node)
 	json_key_u64(&w, "Size", node->block_size);
 	json_end_object(&w);
 	return reply_json(c, 200);
+}
+
+static bool reply_missing_blocks(const struct downloading *d, struct err *err)
+{
+	struct json_writer w = reply_writer(d->c);
+	struct missing_blocks missing;
+
+	if (!missing_search(d->download, &d->root, (enum pin_mode)d->pin->mode, &missing, err))
+		return false;
+	json_begin_object(&w);
+	json_key(&w, "missing");
+	json_begin_array(&w);
+	for (size_t i = 0; i < missing.n; i++) {
+		json_begin_object(&w);
+		json_key_cid(&w, cid_slice(&missing.at[i].cid), 0);
+		json_key_str(&w, "path", missing.at[i].path);
+		json_end_object(&w);
+	}
+	json_end_array(&w);
+	json_key_u64(&w, "found_blocks", missing.found_blocks);
+	json_key_u64(&w, "found_bytes", missing.found_bytes);
+	json_key_bool(&w, "complete", missing.is_complete);
+	json_end_object(&w);
+	return reply_json(d->c, 200);
 }
 
 static struct byte_range range_of(const struct call *c, const char *etag, uint64_t size)
@@ -267,6 +292,8 @@ static bool reply_content(struct downloading *d, struct err *err)
 	const char *wrong, *cid;
 	struct dag_node node;
 
+	if (d->ask.stat == STAT_MISSING)
+		return reply_missing_blocks(d, err);
 	if (!download_find(d->download, &d->root, d->ask.path, &node, err))
 		return false;
 	if (node.type == DAG_ABSENT)
@@ -331,7 +358,7 @@ static bool awaits_fetch(const struct downloading *d)
 {
 	if (holders_have(d->holders, HOLDER_WHOLE) || holders_have(d->holders, HOLDER_DAMAGED))
 		return false;
-	return is_new(d) && d->pin->status != STATUS_FAILED;
+	return is_new(d) && d->pin->status != STATUS_FAILED && d->ask.stat != STAT_MISSING;
 }
 
 /* Kubo's pin/add returns when the content is there, so its clients read at once.  The slot that is held

@@ -4,7 +4,7 @@
 #include "content/download.h"
 #include "role/api/call.h"
 
-enum download_stat { STAT_NONE, STAT_NODE, STAT_KUBO_BLOCK };
+enum download_stat { STAT_NONE, STAT_NODE, STAT_KUBO_BLOCK, STAT_MISSING };
 
 struct download_ask {
 	struct ulid id;

@@ -1,4 +1,4 @@
-/* /v1/pins/{id}/content, stat, entries and links, and /v1/downloads. */
+/* /v1/pins/{id}/content, stat, entries, missing and links, and /v1/downloads. */
 #include "role/api/download_reply.h"
 #include "role/api/settings.h"
 #include "service/access/sessions.h"
@@ -56,6 +56,13 @@ bool v1_pin_stat(struct call *c, struct err *err)
 bool v1_pin_entries(struct call *c, struct err *err)
 {
 	return download(c, (struct download_ask){ .part.format = DOWNLOAD_ENTRIES }, false, err);
+}
+
+bool v1_pin_missing(struct call *c, struct err *err)
+{
+	struct download_ask ask = { .path = SLICE_LIT(""), .stat = STAT_MISSING };
+
+	return !call_ulid(c, &ask.id) || download_reply(c, &ask, err);
 }
 
 /* ---- links ---- */
