@@ -35,6 +35,7 @@ model = declare_dependency(
   'root_block.c',
     'time_text.c',
     'ulid.c',
+    'unfinished.c',
     'utf8.c',
     'varint.c',
     'version.c',
@@ -64,6 +65,7 @@ foreach t : [
   'root_block',
   'time_text',
   'ulid',
+  'unfinished',
   'utf8',
   'varint',
 ]

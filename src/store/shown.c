@@ -24,6 +24,7 @@ static struct copy shown_copy(const struct owner_pin *row, const struct copy *fr
 	if (!told && copy_status(&c).progress == PROGRESS_FAILED)
 		copy_show_waiting(&c);
 	if (!told) {
+		copy_set_partial(&c, (struct copy_partial){ 0 });
 		c.attempts = 0;
 		c.failure = FAILURE_NONE;
 		c.error = copy_is_damaged(from) ? SLICE_LIT(DAMAGE_SUMMARY)

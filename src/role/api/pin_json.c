@@ -239,6 +239,10 @@ struct slice copy_error_shown(const struct copy *c, const struct pin_extra *extr
 	}
 	if (c->error.len == 0 || extra->admin || c->failure == FAILURE_DENIED)
 		return c->error;
+	if (copy_partial(c).limit == FETCH_LIMIT_QUOTA)
+		return SLICE_LIT("the content exceeds the owner's quota");
+	if (copy_partial(c).limit == FETCH_LIMIT_ROOM)
+		return SLICE_LIT("the node has no room for this content");
 	known = c->failure < ARRAY_LEN(told) && told[c->failure];
 	return slice_str(told[known ? c->failure : FAILURE_OTHER]);
 }
@@ -492,6 +496,30 @@ static bool had_content(const struct owner_pin *row, const struct cid_view *view
 	return false;
 }
 
+static void write_unfinished(struct json_writer *w, const struct unfinished_pin *u)
+{
+	const char *notes[UNFINISHED_NOTES_MAX];
+	const size_t n = unfinished_notes(u, notes);
+
+	json_key(w, "unfinished");
+	json_begin_object(w);
+	json_key_u64(w, "arrived_bytes", u->partial.bytes);
+	if (u->partial.min_size > 0)
+		json_key_u64(w, "min_size", u->partial.min_size);
+	if (unfinished_limit_name(u->partial))
+		json_key_cstr(w, "limit", unfinished_limit_name(u->partial));
+	if (unfinished_state_name(u->partial))
+		json_key_cstr(w, "blocks", unfinished_state_name(u->partial));
+	json_key_bool(w, "attempt_failed", u->has_failed);
+	json_key_bool(w, "not_found", u->is_not_found);
+	json_key(w, "notes");
+	json_begin_array(w);
+	for (size_t i = 0; i < n; i++)
+		json_str(w, slice_str(notes[i]));
+	json_end_array(w);
+	json_end_object(w);
+}
+
 static void write_entry_notes(struct json_writer *w, const struct entry_notes *notes)
 {
 	json_key(w, "entry");
@@ -533,6 +561,8 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 		json_key_bool(w, "lost", true);
 	if (extra->kept || had_content(row, extra->view))
 		json_key_bool(w, "had_content", true);
+	if (extra->unfinished.has_begun && row->copies == 0)
+		write_unfinished(w, &extra->unfinished);
 	if (extra->entry)
 		write_entry_notes(w, extra->entry);
 	if (extra->kept) {

@@ -9,6 +9,7 @@
 
 #include "interop/settings_json.h"
 #include "kubo/kubo.h"
+#include "model/unfinished.h"
 #include "planning/shortage.h"
 #include "role/api/delegates.h"
 #include "service/lost_found.h"
@@ -53,10 +54,11 @@ struct pin_extra {
 	size_t n_peers;
 	const struct queue_place *places;     /* for each copy of the view, or NULL */
 	const struct kubo_progress *progress; /* likewise; all 0 where nothing is known */
-	const int64_t *scrubbed_at;    /* likewise: by the last round; 0 if none has checked it */
-	struct shortage shortage;      /* of copies; none where nothing is known */
-	struct slice_list allocations; /* wished; empty where they were not looked up */
-	int64_t source_created;        /* us; of a migrated pin, else 0 */
+	const int64_t *scrubbed_at; /* likewise: by the last round; 0 if none has checked it */
+	struct unfinished_pin unfinished;      /* all 0 where nothing is known */
+	struct shortage shortage;              /* of copies; none where nothing is known */
+	struct slice_list allocations;         /* wished; empty where they were not looked up */
+	int64_t source_created;                /* us; of a migrated pin, else 0 */
 	const struct owner_pin *const *others; /* the pins of an upload's further roots */
 	size_t n_others;
 	const struct owner_pin *kept;    /* store_find_kept(); NULL: none, or not looked up */

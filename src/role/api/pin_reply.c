@@ -58,10 +58,12 @@ static void look_queues(struct call *c, const struct cid_view *all, struct pin_e
 }
 
 /* A first fetch after a long wait is stored late, so its worker may know more than the view. */
-static void look_progress(struct call *c, struct pin_extra *extra)
+static void look_progress(struct call *c, const struct owner_pin *row, struct pin_extra *extra)
 {
 	const size_t n = extra->view->n_copies;
 	struct kubo_progress *progress = arena_new_array(c->mem, struct kubo_progress, n);
+	struct fetch_sample *samples = arena_new_array(c->mem, struct fetch_sample, n);
+	const int64_t now = clock_wall_us(c->api->options.clock);
 	struct copy *copies = arena_new_array(c->mem, struct copy, n);
 	struct cid_view *view = arena_new_of(c->mem, struct cid_view);
 
@@ -75,10 +77,17 @@ static void look_progress(struct call *c, struct pin_extra *extra)
 		if (!nodes_progress(c->api->options.nodes, copy->peer_no, view->cid, &progress[i]))
 			continue;
 		copy_show_fetching(copy);
+		samples[i] = (struct fetch_sample){
+			.blocks = progress[i].nodes,
+			.bytes = progress[i].bytes,
+			.running_us =
+				now - (copy->observed_at > 0 ? copy->observed_at : row->created_at),
+		};
 	}
 	view->copies = copies;
 	extra->view = view;
 	extra->progress = progress;
+	extra->unfinished = unfinished_of(copies, samples, n, copy_need(row->mode, row->cid));
 }
 
 /* A round that began before the pin was made would tell that somebody else had the content. */
@@ -184,7 +193,7 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 	extra->liveness = call_liveness(c);
 	extra->admin = call_is_operator(c);
 	extra->view = shown_view(row, &all, store_zones(store, c->mem), c->mem);
-	look_progress(c, extra);
+	look_progress(c, row, extra);
 	look_queues(c, &all, extra);
 	if ((!c->psa && !look_scrubs(c, row, &all, extra, err)) ||
 	    !look_shortage(c, row, extra, err))
