@@ -76,6 +76,7 @@ cli = declare_dependency(
     'cmd/pin_removed.c',
     'cmd/pin_replace.c',
     'cmd/pin_rm_matching.c',
+    'cmd/pin_unfinished.c',
     'cmd/pin_watch.c',
     'command.c',
     'command_table.c',

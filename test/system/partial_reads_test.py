@@ -1,6 +1,6 @@
 """Of damaged and unfinished content only the bad part fails, and it is named, on real Kubo (rule R20).
 
-usage: partial_reads_test.py Damaged|Unfinished|RemoteDamaged|RemoteUnfinished|OldWorker
+usage: partial_reads_test.py Damaged|Reported|RemoteDamaged|RemoteReported|OldDamaged|OldUnfinished
 """
 
 import io
@@ -93,6 +93,10 @@ class Site(servers.Story):
         self.assertEqual([listed[name] for name in ("photo", "video", "z")], ["missing", "file", "file"])
         missing = {block["path"][1:]: block["cid"] for block in self.ask("/missing").json["missing"]}
         self.assertEqual(missing, dict(zip(self.bad, self.blocks, strict=True)))
+        shown = self.cli("pin", "get", self.pin).stdout
+        for name, block in missing.items():
+            self.assertIn(f"  {block}  /{name}\n", shown)
+        self.assertIn(f"`pinfold get {self.pin}`", shown)
         return told
 
 
@@ -181,6 +185,7 @@ class Unfinished(Site):
         self.store()
         self.withhold()
         told = self.assert_only_the_bad_files_fail("has not arrived")
+        self.assertIn("5.3 MiB has arrived", self.cli("pin", "get", self.pin).stdout)
         self.assertEqual(self.visit("a").status, 404)
         self.assertEqual(self.p.ask("GET", f"/v1/pins/{self.pin}/content?path=a").status, 404)
         self.assertFalse({"size", "lost", "had_content"} & set(self.ask().json))
@@ -204,6 +209,12 @@ class Unfinished(Site):
         report = self.ask("/missing").json
         self.assertEqual((report["missing"], report["complete"]), ([], False))
 
+    def test_a_name_stays_text(self):
+        self.store(more={"\x1b[2J\nx": b"odd"})
+        self.blocks = [servers.cid_of(b"odd")]
+        self.withhold()
+        self.assertIn(f"{self.blocks[0]}  /?[2J?x\n", self.cli("pin", "get", self.pin).stdout)
+
     def test_the_search_is_bounded(self):
         absent = [servers.cid_of(os.urandom(9)) for _ in range(11)]
         root = self.node.put_node(*absent)
@@ -215,19 +226,46 @@ class Unfinished(Site):
         self.assertEqual((report["found_blocks"], report["complete"]), (7, False))
 
 
+class Reported(Unfinished):
+    """What only a worker of this release reports."""
+
+    def test_a_pin_that_nobody_provides(self):
+        self.fail_once(servers.cid_of(os.urandom(9)))
+        shown = self.cli("pin", "get", self.pin).stdout
+        self.assertRegex(shown, f"Not found on the network yet.*\n.*pin retry {self.pin} --origin")
+        self.assertNotIn("0 B", shown)
+
+    def test_a_quota_is_named_with_its_remedy(self):
+        self.p.cli("owner", "set", self.owner, "--max-bytes", "1000")
+        self.store(more={"large": os.urandom(5 << 20)})
+        self.withhold()
+        self.assertEqual(self.ask().json["unfinished"]["limit"], "quota")
+        shown = self.cli("pin", "get", self.pin).stdout
+        self.assertRegex(shown, r"is at least [\d.]+ MiB.\n.*resumes by itself when the quota is raised")
+        self.assertNotIn("cannot read", shown)
+
+
 class RemoteDamaged(Damaged):
     worker_program = servers.PROGRAM
 
 
-class RemoteUnfinished(Unfinished):
+class RemoteReported(Reported):
     worker_program = servers.PROGRAM
 
 
-class OldWorker(Damaged, Unfinished):
+class OldWorker(Site):
     @classmethod
     def setUpClass(cls):
         cls.worker_program = servers.released_program("ab974c57")
         super().setUpClass()
+
+
+class OldDamaged(OldWorker, Damaged):
+    pass
+
+
+class OldUnfinished(OldWorker, Unfinished):
+    pass
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_kept.h"
 #include "cli/cmd/pin_ref.h"
+#include "cli/cmd/pin_unfinished.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
@@ -313,6 +314,8 @@ enum exit_code pin_call_each(struct invocation *in, const char *method, const ch
 			putchar('\n');
 		if (pin)
 			print_pin(&client, pin);
+		if (pin && !client.json && strcmp(method, "GET") == 0)
+			unfinished_print(&client, pin);
 		if (!code)
 			say_outcome_for(in, in->args[i]);
 		if (before && pin)

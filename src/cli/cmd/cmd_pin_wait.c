@@ -6,6 +6,7 @@
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_ref.h"
+#include "cli/cmd/pin_unfinished.h"
 #include "cli/commands.h"
 #include "cli/table.h"
 
@@ -33,13 +34,14 @@ static const char *waiting_line(struct arena *mem, const json_t *pin)
 	const char *missing = member(mem, pin, "missing_copies", "0");
 	const char *wanted = member_range(mem, pin, "replicas");
 
-	return arena_printf(mem, "%s %s, %s of %s %s%s", member(mem, pin, "id", "?"),
+	return arena_printf(mem, "%s %s, %s of %s %s%s%s", member(mem, pin, "id", "?"),
 			    member(mem, pin, "status", "?"), member(mem, pin, "pinned_copies", "?"),
 			    wanted, strcmp(wanted, "1") == 0 ? "copy" : "copies",
 			    !strcmp(missing, "0")
 				    ? ""
 				    : arena_printf(mem, "; no node for %s: see pinfold pin get",
-						   missing));
+						   missing),
+			    unfinished_lines(pin, mem));
 }
 
 /* Tells who waits at a terminal how it is, unless that is as it was. */

@@ -1,0 +1,86 @@
+#include "cli/cmd/pin_unfinished.h"
+
+#include "cli/table.h"
+
+static double number(const json_t *object, const char *name)
+{
+	return json_number_value(json_object_get(object, name));
+}
+
+static bool is_set(const json_t *object, const char *name)
+{
+	return json_is_true(json_object_get(object, name));
+}
+
+const char *unfinished_lines(const json_t *pin, struct arena *mem)
+{
+	const json_t *notes = json_object_get(json_object_get(pin, "unfinished"), "notes");
+	const char *lines = "";
+
+	for (size_t i = 0; i < json_array_size(notes); i++) {
+		const char *note = json_string_value(json_array_get(notes, i));
+
+		if (note)
+			lines = arena_printf(mem, "%s\n%s", lines, text_cleaned(note, mem));
+	}
+	return lines;
+}
+
+/* A complete search is exact and current.  The worker's count is neither, and an old worker has none. */
+static void print_amounts(const json_t *unfinished, const json_t *report, struct arena *mem)
+{
+	const double found = number(report, "found_bytes");
+	double arrived = number(unfinished, "arrived_bytes");
+
+	if (is_set(report, "complete") || found > arrived)
+		arrived = found;
+	if (arrived > 0)
+		printf("\nUnfinished: %s has arrived, which is not charged.",
+		       size_text(arrived, mem));
+	else
+		printf("\nUnfinished%s.", report ? ": no block is on a node" : "");
+	if (number(unfinished, "min_size") > arrived || json_object_get(unfinished, "limit"))
+		printf(" The content is at least %s.",
+		       size_text(number(unfinished, "min_size"), mem));
+}
+
+static void print_missing(const json_t *report, struct arena *mem)
+{
+	const json_t *missing = json_object_get(report, "missing");
+
+	putchar('\n');
+	if (json_array_size(missing) > 0)
+		puts("No node has a good copy of these blocks:");
+	for (size_t i = 0; i < json_array_size(missing); i++)
+		printf("  %s  %s\n",
+		       text_cleaned(member(mem, json_array_get(missing, i), "cid", "?"), mem),
+		       text_cleaned(member(mem, json_array_get(missing, i), "path", ""), mem));
+	if (!is_set(report, "complete"))
+		puts("The search for missing blocks has covered only a part of the content.");
+}
+
+void unfinished_print(struct client *client, const json_t *pin)
+{
+	struct arena *mem = client->in->mem;
+	const json_t *unfinished = json_object_get(pin, "unfinished");
+	const char *id = client_escape(client, member(mem, pin, "id", ""));
+	const char *owner = client->owner ? arena_printf(mem, " --owner %s", client->owner) : "";
+	CLEANUP(json) json_t *report = NULL;
+
+	if (is_set(unfinished, "not_found")) {
+		printf("%s\nTo add an origin, run `pinfold pin retry %s%s --origin MULTIADDR`.\n",
+		       unfinished_lines(pin, mem), id, owner);
+		return;
+	}
+	if (is_set(unfinished, "attempt_failed") || is_set(pin, "lost"))
+		report = client_try_get(client, arena_printf(mem, "/v1/pins/%s/missing", id));
+	if (is_set(unfinished, "attempt_failed") || number(unfinished, "arrived_bytes") > 0) {
+		print_amounts(unfinished, report, mem);
+		puts(unfinished_lines(pin, mem));
+	}
+	if (report)
+		print_missing(report, mem);
+	if (number(report, "found_blocks") > 0)
+		printf("`pinfold get %s%s` saves the whole files, and names the others.\n", id,
+		       owner);
+}
