@@ -7,6 +7,7 @@ import { cached, panel } from './live.js';
 import { contentPage, rootContent } from './pin_content.js';
 import { pinControls } from './pin_menu.js';
 import { lastPosition } from './pin_search.js';
+import { incompleteCard, unfinishedNotices } from './pin_unfinished.js';
 import { copyCount, isReadable, pinStatus } from './pin_view.js';
 import { publicMark, readGateway } from './pin_visibility.js';
 import { me } from './session.js';
@@ -17,6 +18,8 @@ import { badge, card, chips, copyable, empty, facts, notice, pageHeader, progres
 function copyProgress(copy, pin) {
   if (copy.state === 'pinning') {
     const fetched = copy.fetched_bytes ?? 0;
+    if (pin.unfinished?.not_found) return 'Not found on the network yet';
+    if (fetched === 0 && (copy.fetched_blocks ?? 0) <= 1) return 'Looking for the content';
     return h('div', { class: 'gauge' }, h('small', {}, `${bytes(fetched)}, ${plural(copy.fetched_blocks ?? 0, 'block')}`),
       progress(`Fetch on ${holderName(copy)}`, pin.size ? fetched : undefined, pin.size));
   }
@@ -66,6 +69,7 @@ const details = (pin) => [copyable(pin.cid, 'CID'), facts({
 /** @param {Pin} pin */
 const notices = (pin) => [
   pin.lost && notice('No whole copy is left. The pin recovers if a node returns or somebody provides the content.'),
+  unfinishedNotices(pin),
   pin.kept && notice(`The replaced content ${pin.kept.cid} is kept and charged until this content is pinned.`),
   Boolean(pin.missing_copies) && notice(`No node is available for ${plural(pin.missing_copies ?? 0, 'copy', 'copies')}.`),
 ];
@@ -82,19 +86,23 @@ export function pinPage({ arg, query, signal }) {
   if (query.has('path')) return contentPage(ref, query.get('path') ?? '/', signal);
   const [content, settings, placement] = [0, 1, 2].map(() => h('div', { class: 'stack' }));
   const body = h('div', { class: 'pin-page', hidden: true }, card('Content', content), card('Details', settings), placement);
-  /** Content never changes, so it is read once. @type {Child} */
+  /** Content never changes, so it is read again only when it has become whole. @type {Child} */
   let preview;
+  let wasWhole = false;
   /** @type {Child} */
   let last;
   const gateway = cached(() => readGateway(ref.owner, signal), 10000);
+  const incomplete = incompleteCard(signal, () => { view.refresh(); });
   const view = panel(signal, async () => {
     if (last && (document.querySelector('dialog') || isBeingReplaced(arg))) return last; // the pin may be gone at any moment
     /** @type {Pin} */
     const pin = { ...await callPin('GET', ref, '', { signal }), ...ref };
+    if (!wasWhole && pin.pinned_copies > 0) preview = undefined;
+    wasWhole = pin.pinned_copies > 0;
     preview ||= isReadable(pin) && rootContent(pin, signal);
     update(content, preview || empty('No preview', 'The content appears here when a node that is up has a copy.'));
     update(settings, details(pin));
-    update(placement, card('Copies', copies(pin)), leftOut(pin));
+    update(placement, incomplete(pin), card('Copies', copies(pin)), leftOut(pin));
     body.hidden = false;
     last = [
       pageHeader([pinIcon(pin), h('bdi', {}, pinName(pin)), ' ', pinStatus(pin), publicMark(pin, await gateway())], undefined,

@@ -42,7 +42,7 @@ function directory(pin, path, signal) {
   }, (entries) => (entries.length === 0 ? empty('This directory is empty') : fileTable(entries, [
     ['Name', ({ name = '', cid, type }) => fileName(fileIcon(name, type === 'directory'), h(isReachable(name) ? 'a' : 'span',
       { href: isReachable(name) && pinAddress(pin, `${path.replace(/\/$/, '')}/${name}`) }, shown(name, abbreviated(cid)))), 'wide'],
-    ['Size', ({ size }) => (size === undefined ? '–' : bytes(size)), 'number'],
+    ['Size', ({ size, missing }) => (missing ? 'Missing' : size === undefined ? '–' : bytes(size)), 'number'],
     ['CID', ({ cid }) => h('code', { title: cid }, abbreviated(cid)), 'optional'],
   ]))).element;
 }

@@ -6,6 +6,7 @@ import { addOrigin, replace, verify } from './pin_change.js';
 import { renew } from './pin_expiry.js';
 import { remove } from './pin_removal.js';
 import { copyLink, download } from './pin_share.js';
+import { isPartlyReadable } from './pin_view.js';
 import { can } from './session.js';
 import { button, copyText, iconButton } from './widgets.js';
 
@@ -20,7 +21,7 @@ export function pinControls(pin, { onChange, onRemoved = onChange, inRow }) {
   /** @param {(pin: Pin) => Promise<boolean>} change */
   const changing = (change) => async () => await change(pin) && onChange();
   /** @type {Action | false} */
-  const downloading = hasContent && { label: 'Download', icon: 'download', run: () => download(pin) };
+  const downloading = (hasContent || isPartlyReadable(pin)) && { label: 'Download', icon: 'download', run: () => download(pin) };
   /** @type {Action | false} */
   const retrying = writes && (hasErrors || pin.status !== 'pinned') && { label: 'Retry', icon: 'retry', run: changing(retry) };
   /** @type {(Action | false)[]} */
@@ -36,7 +37,7 @@ export function pinControls(pin, { onChange, onRemoved = onChange, inRow }) {
     writes && !inRow && { label: 'Add origin', icon: 'plus', run: changing(addOrigin) },
     deletes && { label: 'Remove', icon: 'trash', danger: true, run: async () => await remove(pin) && onRemoved() },
   ];
-  const main = downloading || (hasErrors && retrying);
+  const main = (!hasContent && hasErrors && retrying) || downloading;
   return [
     main && (inRow ? iconButton(main.icon, `${main.label} ${pinName(pin)}`, main.run)
       : button(main.label, main.run, { icon: main.icon, class: 'primary' })),

@@ -17,8 +17,16 @@ function reach({ copies = [], pinned_copies: counted }) {
   return { down, up: down > 0 ? Math.min(counted, pinned.length - down) : counted };
 }
 
+/** No copy is whole, but a node that is up may have some of the content. @param {Pin} pin */
+export function isPartlyReadable({ copies = [], unfinished, lost }) {
+  const reachable = copies.filter((copy) => copy.peer_up !== false && !copy.lost);
+  if (lost && reachable.some((copy) => copy.scrub?.result === 'damaged')) return true;
+  if (!unfinished?.attempt_failed || unfinished.not_found || reachable.length === 0) return false;
+  return unfinished.arrived_bytes > 0 || !['none', 'collected'].includes(unfinished.blocks ?? '');
+}
+
 /** @param {Pin} pin */
-export const isReadable = (pin) => reach(pin).up > 0;
+export const isReadable = (pin) => reach(pin).up > 0 || isPartlyReadable(pin);
 
 /** @param {Pin} pin */
 export function copyCount(pin) {

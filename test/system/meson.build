@@ -156,6 +156,7 @@ foreach name, t : {
   'console_files': ['console_files_test.py', ['Files']],
   'console_files_on_cluster': ['console_files_test.py', ['OnCluster', '-k', 'removed', '-k', 'sign_in']],
   'console_operator': ['console_operator_test.py', []],
+  'console_unfinished': ['console_unfinished_test.py', []],
   'console_scale': ['console_scale_test.py', []],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],
