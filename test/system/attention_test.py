@@ -372,6 +372,19 @@ class Owners(Installation):
         yield "1 pin has failed"
         p.unpin(pin, self.key)
 
+    def unfinished_at_risk(self):
+        kubos = servers.Kubos(self.dir, 1)
+        self.addCleanup(kubos.stop)
+        (node,) = kubos.nodes
+        self.p = p = Pinfold(self.dir / self._testMethodName, [node.url], worker_stall_timeout="1s").start()
+        self.addCleanup(p.kill)
+        key = p.owner_key("acme")
+        pin = p.pin(node.put_node(cid_of("nowhere")), key)
+        yield "The blocks are unprotected"
+        self.assertEqual(items(p, key)["unfinished_at_risk"]["command"], "pinfold get ID")
+        self.assertEqual(items(p, p.owner_key("other")), {})
+        p.unpin(pin, key)
+
     def webhooks_disabled(self):
         p, receiver = self.serve(), Receiver(self)
         hook = json.loads(p.cli("webhook", "add", receiver.url, "--all-owners", "--json").stdout)["id"]

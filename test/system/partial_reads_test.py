@@ -209,6 +209,16 @@ class Unfinished(Site):
         report = self.ask("/missing").json
         self.assertEqual((report["missing"], report["complete"]), ([], False))
 
+    def test_status_warns_before_it_recommends_a_collection(self):
+        self.store()
+        self.withhold()
+        used = self.node.rpc("repo/stat").json["RepoSize"]
+        self.node.configure("Datastore.StorageMax", f"{used}B")
+        self.addCleanup(until, lambda: "nodes_full" not in self.p.cli("status").stdout, "the node has room")
+        self.addCleanup(self.node.configure, "Datastore.StorageMax", "10GB")
+        until(lambda: "A collection also deletes" in self.p.cli("status").stdout.partition("nodes_full")[2], "it warns")
+        until(lambda: re.search(f"{self.pin}.*\n *Run: pinfold get ID", self.cli("status").stdout), "the owner knows")
+
     def test_a_name_stays_text(self):
         self.store(more={"\x1b[2J\nx": b"odd"})
         self.blocks = [servers.cid_of(b"odd")]

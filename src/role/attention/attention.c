@@ -34,6 +34,7 @@ static const struct check {
 	  .follows_nodes = true },
 	{ .name = "damaged pins", .run = check_damage, .every_us = URGENT_US },
 	{ .name = "missing copies", .run = check_short_of_nodes, .every_us = USUAL_US },
+	{ .name = "unfinished pins", .run = check_unfinished, .every_us = USUAL_US },
 	{ .name = "lost+found", .run = check_lost_found, .every_us = USUAL_US },
 	{ .name = "nodes", .run = check_nodes, .every_us = URGENT_US },
 	{ .name = "node setup", .run = check_node_setup, .every_us = URGENT_US },

@@ -1,6 +1,7 @@
 /* check.h -- the checks behind the attention list; private to this folder. */
 #pragma once
 
+#include "model/room.h"
 #include "role/attention/attention.h"
 #include "service/documents.h"
 #include "service/redundancy.h"
@@ -36,7 +37,15 @@ static inline void check_continue_after(struct check_step *step, struct slice ke
 }
 
 /* check_pins.c */
-check_fn check_lost, check_damage, check_unavailable, check_short_of_nodes, check_lost_found;
+check_fn check_lost, check_damage, check_unavailable, check_short_of_nodes, check_unfinished,
+	check_lost_found;
+
+/* Whether a node uses so much of its StorageMax that unfinished content gives way. */
+static inline bool check_is_nearly_full(const struct peer_row *node)
+{
+	return node->capacity_bytes > 0 &&
+	       node->used_bytes >= room_nearly_full(node->capacity_bytes);
+}
 
 /* check_nodes.c */
 check_fn check_nodes, check_garbage, check_node_setup, check_drains;

@@ -8,7 +8,6 @@
 #include "service/drains.h"
 #include "service/node_checks.h"
 
-#define FULL_PERCENT 90
 #define GARBAGE_MIN  (UINT64_C(4) << 20)
 #define DRAIN_SAMPLE 200 /* copies of a draining node */
 
@@ -60,11 +59,24 @@ static const char *why_full(const struct peer_row *node, uint64_t keep_free, str
 
 	if (peer_disk_is_full(node))
 		return "its disk is full";
-	if (percent >= FULL_PERCENT)
+	if (check_is_nearly_full(node))
 		return arena_printf(mem, "it uses %" PRIu64 "%% of Datastore.StorageMax", percent);
 	if (node->capacity_bytes > 0 && node->free_bytes < keep_free)
 		return "it has less free space than planner.keep_free, so it gets no new copies";
 	return NULL;
+}
+
+/* For the items that recommend a garbage collection. */
+static const char *collection_warning(const struct check_step *step, const struct peer_row *row)
+{
+	struct worker_node node;
+
+	if (nodes_get(step->options->nodes, row->peer_no, &node) &&
+	    node.failed + node.retrying + node.active == 0)
+		return "";
+	return "A collection also deletes what has arrived of unfinished pins, if their blocks are "
+	       "unprotected or the node stays nearly full. First save any pins that are listed as "
+	       "unfinished_at_risk.";
 }
 
 static bool is_url_of_peer(struct node_list nodes, const char *url)
@@ -128,7 +140,7 @@ static bool add_if_collectable(struct check_step *step, const struct peer_row *n
 	if (garbage.owner.len > 0)
 		detail = arena_printf(step->mem, "%s, most of it from owner %.*s", detail,
 				      SLICE_FMT(garbage.owner));
-	add_node(step, ATTENTION_NODES_COLLECTABLE, node, detail, "");
+	add_node(step, ATTENTION_NODES_COLLECTABLE, node, detail, collection_warning(step, node));
 	return true;
 }
 
@@ -155,7 +167,8 @@ bool check_nodes(struct check_step *step, struct err *err UNUSED)
 			add_node(step, ATTENTION_NODES_DOWN, node, why_down(node, step->mem),
 				 remedy_if_gone(node, step->mem));
 		else if (node->wish != PEER_FORGOTTEN && full)
-			add_node(step, ATTENTION_NODES_FULL, node, full, "");
+			add_node(step, ATTENTION_NODES_FULL, node, full,
+				 collection_warning(step, node));
 		add_if_missing_pins(step, node);
 	}
 	add_unreached(step);

@@ -1,4 +1,5 @@
 /* The checks that find pins at risk.  Each reads only CIDs that an index or a down node points to. */
+#include "model/unfinished.h"
 #include "role/attention/check.h"
 #include "service/lost_found.h"
 #include "service/pin_risk.h"
@@ -33,8 +34,8 @@ struct cid_pins {
 	const struct ulid *pin_id; /* store_pin_id_of() the request that is judged */
 };
 
-static void add_pin(struct check_step *step, enum attention_code code, const struct cid_pins *pins,
-		    const struct request *r)
+static void add_pin_with(struct check_step *step, enum attention_code code,
+			 const struct cid_pins *pins, const struct request *r, const char *detail)
 {
 	const struct owner_pin pin = { .owner = r->create->owner,
 				       .request_id = *pins->pin_id,
@@ -42,8 +43,14 @@ static void add_pin(struct check_step *step, enum attention_code code, const str
 				       .cid_base = r->create->cid_base,
 				       .settings = r->revision->settings };
 
-	add_row(step, code, &pin,
-		request_is_kept(r) ? "This is the replaced content that the pin keeps." : "");
+	add_row(step, code, &pin, detail);
+}
+
+static void add_pin(struct check_step *step, enum attention_code code, const struct cid_pins *pins,
+		    const struct request *r)
+{
+	add_pin_with(step, code, pins, r,
+		     request_is_kept(r) ? "This is the replaced content that the pin keeps." : "");
 }
 
 typedef void judge_fn(struct check_step *step, const struct cid_pins *pins,
@@ -184,23 +191,38 @@ static bool judge_node(struct check_step *step, size_t limit, size_t *n, struct 
 	return true;
 }
 
-bool check_unavailable(struct check_step *step, struct err *err)
+typedef bool node_filter(const struct check_step *step, const struct peer_row *node);
+typedef bool node_judge(struct check_step *step, size_t limit, size_t *n, struct err *err);
+
+/* One page of rows, of the nodes that pass the filter. */
+static bool judge_nodes(struct check_step *step, node_filter *matters, node_judge *judge,
+			struct err *err)
 {
 	size_t left = step->page, n;
 
 	for (size_t i = 0; i < step->nodes.n && !step->more; i++) {
 		const struct peer_row *node = &step->nodes.rows[i];
 
-		if (node->peer_no < step->cursor->peer_no || !node_list_is_down(node, step->nodes))
+		if (node->peer_no < step->cursor->peer_no || !matters(step, node))
 			continue;
 		if (node->peer_no != step->cursor->peer_no)
 			step->cursor->after.len = 0;
 		step->cursor->peer_no = node->peer_no;
-		if (!judge_node(step, left, &n, err))
+		if (!judge(step, left, &n, err))
 			return false;
 		left -= n;
 	}
 	return true;
+}
+
+static bool is_down(const struct check_step *step, const struct peer_row *node)
+{
+	return node_list_is_down(node, step->nodes);
+}
+
+bool check_unavailable(struct check_step *step, struct err *err)
+{
+	return judge_nodes(step, is_down, judge_node, err);
 }
 
 /* ---- too few nodes ---- */
@@ -232,6 +254,67 @@ bool check_short_of_nodes(struct check_step *step, struct err *err)
 	for (; cids.n < seen.n; cids.n++)
 		cids.at[cids.n] = seen.at[cids.n].cid;
 	return judge_cids(step, cids, judge_shortage, err);
+}
+
+/* ---- unfinished ---- */
+
+/* Only the copy that has most matters, and the pin is counted at its node. */
+static void judge_unfinished(struct check_step *step, const struct cid_pins *pins,
+			     const struct request *r)
+{
+	const struct copy *best = NULL;
+	const char *risk;
+
+	for (size_t i = 0; i < pins->view->n_copies; i++) {
+		const struct copy *c = &pins->view->copies[i];
+		const struct copy_use use = request_use(r, c);
+
+		if (use.serves || use.serves_damaged)
+			return;
+		if (!use.serves_unfinished || !c->desired || c->attempts == 0)
+			continue;
+		if (!best || copy_partial(c).bytes > copy_partial(best).bytes)
+			best = c;
+	}
+	if (!best || best->peer_no != step->cursor->peer_no)
+		return;
+	risk = unfinished_risk(best,
+			       check_is_nearly_full(node_list_find(step->nodes, best->peer_no)));
+	if (risk)
+		add_pin_with(step, ATTENTION_UNFINISHED_AT_RISK, pins, r, risk);
+}
+
+static bool judge_failed_fetches(struct check_step *step, size_t limit, size_t *n, struct err *err)
+{
+	struct slice_list cids = { 0 };
+	struct peer_open *rows;
+
+	if (!store_open_copies(step->docs.store, step->cursor->peer_no,
+			       buf_slice(&step->cursor->after), limit, step->mem, &rows, n, err))
+		return false;
+	step->reads += SHARDS + *n;
+	cids.at = arena_new_array(step->mem, struct slice, *n);
+	for (size_t i = 0; i < *n; i++)
+		if (rows[i].desired && rows[i].attempts > 0)
+			cids.at[cids.n++] = rows[i].cid;
+	if (*n == limit)
+		check_continue_after(step, rows[*n - 1].cid);
+	return judge_cids(step, cids, judge_unfinished, err);
+}
+
+/* The queue of a node is not read while all its fetches succeed (rule R16). */
+static bool has_failed_fetches(const struct check_step *step, const struct peer_row *row)
+{
+	struct worker_node node;
+
+	if (!nodes_get(step->options->nodes, row->peer_no, &node))
+		return false;
+	return node.retrying > 0 || (node.failed > 0 && node.active + node.patient > 0);
+}
+
+bool check_unfinished(struct check_step *step, struct err *err)
+{
+	return judge_nodes(step, has_failed_fetches, judge_failed_fetches, err);
 }
 
 /* ---- lost+found ---- */

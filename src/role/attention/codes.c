@@ -320,6 +320,16 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.own_command = "pinfold usage traffic",
 		.tenants_matter = true,
 	},
+	[ATTENTION_UNFINISHED_AT_RISK] = {
+		.name = "unfinished_at_risk",
+		.severity = SEVERITY_WARNING,
+		.one = "unfinished pin may lose what has arrived in the next garbage collection, and will in a forced one. Save it first.",
+		.many = "unfinished pins may lose what has arrived in the next garbage collection, and will in a forced one. Save them first.",
+		.command = "pinfold get ID --owner OWNER",
+		.needs_admin = true,
+		.own_command = "pinfold get ID",
+		.tenants_matter = true,
+	},
 	[ATTENTION_PINS_FAILED] = {
 		.name = "pins_failed",
 		.severity = SEVERITY_WARNING,
