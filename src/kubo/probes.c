@@ -15,12 +15,16 @@ static const char *const fixed[PROBE_COMMANDS] = {
 	[PROBE_IMPORT] = "config?arg=Import",
 	[PROBE_NO_FETCH] = "config?arg=Gateway.NoFetch",
 	[PROBE_ROUTING] = "config?arg=Routing.Type",
+	[PROBE_FILESTORE] = "config?arg=Experimental.FilestoreEnabled",
 	[PROBE_PROVIDING] = "provide/stat",
 	[PROBE_REACHABILITY] = "swarm/addrs/autonat",
 	[PROBE_COMMAND_LINE] = PROBE_EXPVAR,
 	[PROBE_GATEWAY] = "GET /ipfs/bafkqaaa\nX-Forwarded-Host: 127.0.0.1",
 	[PROBE_LATE_ERROR] = ("dag/export?offline=true&arg=" BROKEN_DAG),
 	[PROBE_LARGE_BODY] = ("add" NO_EFFECT),
+	[PROBE_FILES_MKDIR] = ("files/mkdir" NO_EFFECT),
+	[PROBE_FILES_CP] = ("files/cp" NO_EFFECT),
+	[PROBE_FILES_RM] = ("files/rm" NO_EFFECT),
 };
 
 static const char *const needed[] = {

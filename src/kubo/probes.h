@@ -14,13 +14,17 @@ enum kubo_probe {
 	PROBE_IMPORT,
 	PROBE_NO_FETCH,
 	PROBE_ROUTING,
+	PROBE_FILESTORE,
 	PROBE_PROVIDING,
 	PROBE_REACHABILITY,
 	PROBE_COMMAND_LINE, /* of the daemon */
 	PROBE_GATEWAY,      /* asks it for an empty file */
 	PROBE_LATE_ERROR,   /* fails after its reply has begun, so its error is in a trailer */
 	PROBE_LARGE_BODY,   /* is sent with PROBE_BODY_BYTES, which Kubo does not read */
-	PROBE_COMMANDS,     /* the first of one for each command that Pinfold needs */
+	PROBE_FILES_MKDIR,  /* this and the next two are optional commands */
+	PROBE_FILES_CP,
+	PROBE_FILES_RM,
+	PROBE_COMMANDS, /* the first of one for each command that Pinfold needs */
 };
 
 #define KUBO_NEEDED_COMMANDS 25

@@ -107,6 +107,28 @@ static const char *proxy_fault(const struct judge *j)
 	return NULL;
 }
 
+static struct node_result judge_optional_commands(const struct judge *j)
+{
+	const char *refused = "";
+
+	for (unsigned probe = PROBE_FILES_MKDIR; probe <= PROBE_FILES_RM; probe++) {
+		const char *command = kubo_probe_command(probe, j->mem);
+
+		if (error_of(j, probe)->code == ERR_DENIED)
+			refused = arena_printf(j->mem, "%s%s%.*s", refused, *refused ? ", " : "",
+					       (int)strcspn(command, "?"), command);
+	}
+	if (!*refused)
+		return result(VERDICT_OK, NULL, NULL);
+	return result(VERDICT_NOTE,
+		      arena_printf(j->mem,
+				   "It refuses %s, so a garbage collection deletes what has "
+				   "arrived of failed pins.",
+				   refused),
+		      "To keep those blocks, allow these optional commands in API.Authorizations "
+		      "or in the proxy.");
+}
+
 static struct node_result judge_commands(const struct judge *j)
 {
 	const char *refused = NULL, *reason = NULL, *proxy = proxy_fault(j);
@@ -133,7 +155,7 @@ static struct node_result judge_commands(const struct judge *j)
 			VERDICT_FAILED, proxy,
 			"Use a proxy that passes on large bodies and trailers; the manual's page "
 			"\"Checking nodes\" has a configuration.");
-	return unanswered ? not_checked(j, unanswered) : result(VERDICT_OK, NULL, NULL);
+	return unanswered ? not_checked(j, unanswered) : judge_optional_commands(j);
 }
 
 static struct node_result judge_gateway(const struct judge *j)
@@ -303,6 +325,19 @@ static struct node_result judge_providing(const struct judge *j)
 		      NULL);
 }
 
+static struct node_result judge_filestore(const struct judge *j)
+{
+	if (!is_known(j, PROBE_FILESTORE))
+		return not_checked(j, PROBE_FILESTORE);
+	if (!json_is_true(setting(j, PROBE_FILESTORE)))
+		return result(VERDICT_OK, NULL, NULL);
+	return result(VERDICT_NOTE,
+		      "Its filestore is enabled, so copies that were added with --nocopy depend on "
+		      "files outside its repository.",
+		      "Do not move or change those files, or keep a second copy on another node. "
+		      "`ipfs filestore ls` lists them.");
+}
+
 /* Kubo's counters are unsigned, and jansson's integers are not. */
 static json_t *parse(const struct batch_call *call, enum kubo_probe probe)
 {
@@ -332,6 +367,7 @@ void verdicts_judge(const struct verdict_facts *facts, struct arena *mem, struct
 	out->results[NODE_CHECK_VERSION] = judge_version(&j);
 	out->results[NODE_CHECK_REACHABILITY] = judge_reachability(&j);
 	out->results[NODE_CHECK_PROVIDING] = judge_providing(&j);
+	out->results[NODE_CHECK_FILESTORE] = judge_filestore(&j);
 	for (enum kubo_probe probe = 0; probe < PROBE_COMMANDS; probe++)
 		json_decref(j.json[probe]);
 }

@@ -19,6 +19,7 @@ const char *node_check_name(enum node_check check)
 		[NODE_CHECK_VERSION] = "version",
 		[NODE_CHECK_REACHABILITY] = "reachability",
 		[NODE_CHECK_PROVIDING] = "providing",
+		[NODE_CHECK_FILESTORE] = "filestore",
 	};
 
 	assert(check < NODE_CHECKS);

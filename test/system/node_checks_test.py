@@ -45,10 +45,15 @@ class Checks(Site):
         files = [pathlib.Path(self.site.kubos.dir, f"node{node.n}/config") for node in self.site.nodes]
         before, unpinned = [file.read_text() for file in files], self.second.put_block(b"not collected")
         peers = [json.loads(line) for line in self.p.cli("peer", "check", "--json").stdout.splitlines()]
-        expected = dict.fromkeys(SAYS, "ok") | {"reachability": "note", "providing": "note"}
+        expected = dict.fromkeys(SAYS, "ok") | {"reachability": "note", "providing": "note", "filestore": "ok"}
         self.assertEqual([{c["check"]: c["result"] for c in peer["checks"]} for peer in peers], [expected] * 2)
         self.assertEqual([file.read_text() for file in files], before)
         self.assertTrue(self.second.has(unpinned))
+
+    def test_the_filestore_is_a_note(self):
+        self.second.configure("Experimental.FilestoreEnabled", True)
+        self.addCleanup(self.second.configure, "Experimental.FilestoreEnabled", False)
+        self.assertIn("depend on files outside", self.p.cli("peer", "check", self.second.id).stdout)
 
     def test_a_tenant_neither_sees_nor_orders_checks(self):
         key = self.p.owner_key("tenant")
@@ -67,6 +72,15 @@ class Restarts(Site):
         for name in ("connect", "commands", "gateway", "own_gc"):
             with self.subTest(name):
                 self.assert_found_and_remedied(name)
+
+    def test_refused_optional_commands_are_a_note(self):
+        names = "add block cat config dag files/stat get id ls name pin repo resolve routing swarm version"
+        grant = {"AuthSecret": f"bearer:{node_faults.TOKEN}", "AllowedPaths": [f"/api/v0/{n}" for n in names.split()]}
+        self.site.restart("API.Authorizations", {"pinfold": grant})
+        self.addCleanup(self.site.check)
+        self.addCleanup(self.site.restart, "API.Authorizations", None)
+        self.assertEqual(self.site.check(), {})
+        self.assertIn("refuses files/mkdir, files/cp, files/rm", self.p.cli("peer", "check", self.second.id).stdout)
 
     def test_a_node_that_returns_is_checked_without_an_order(self):
         for broken in (True, False):

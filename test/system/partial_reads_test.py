@@ -275,7 +275,10 @@ class OldDamaged(OldWorker, Damaged):
 
 
 class OldUnfinished(OldWorker, Unfinished):
-    pass
+    def test_probes_that_it_does_not_know_are_no_fault(self):
+        checks = self.p.ask("POST", f"/v1/peers/{self.node.id}/check").json["checks"]
+        found = {check["check"]: check["result"] for check in checks}
+        self.assertEqual((found["commands"], found["filestore"]), ("ok", "not_checked"))
 
 
 if __name__ == "__main__":

@@ -12,7 +12,10 @@ void v1_write_checks(struct json_writer *w, const struct node_findings *findings
 	json_begin_array(w);
 	for (enum node_check check = 0; check < NODE_CHECKS; check++) {
 		const struct node_result *r = &findings->results[check];
+		const bool is_stored = r->verdict != VERDICT_NOT_CHECKED || r->detail;
 
+		if (check >= NODE_CHECK_FILESTORE && !is_stored) /* earlier releases lack these */
+			continue;
 		json_begin_object(w);
 		json_key_cstr(w, "check", node_check_name(check));
 		json_key_cstr(w, "result", node_verdict_name(r->verdict));
