@@ -66,8 +66,9 @@ static enum exit_code cannot_save(const struct place *p, const char *why)
 static enum exit_code save_file(const struct place *p, bool car)
 {
 	struct receiver *r = &p->s->receiver;
-	const char *route =
-		content_route(r->client, p->s->id, car ? "content?format=car" : "content", p->path);
+	const char *as_car =
+		p->s->is_partial ? "content?format=car&partial=true" : "content?format=car";
+	const char *route = content_route(r->client, p->s->id, car ? as_car : "content", p->path);
 	const char *temporary;
 	enum exit_code code;
 	struct rand rand;

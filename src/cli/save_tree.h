@@ -13,6 +13,7 @@ struct saving {
 	struct receiver receiver;
 	const char *id; /* of the pin */
 	uint64_t files, left_out;
+	bool is_partial; /* a CAR is to have what has arrived of an unfinished pin */
 };
 
 /* The route `what` of the pin, for a path in it. */

@@ -12,7 +12,7 @@ static bool open_call(struct node_link *link, const char *name, const struct cid
 	char text[CID_TEXT_MAX], command[CID_TEXT_MAX + 64];
 
 	cid_text(cid, 0, text);
-	(void)snprintf(command, sizeof(command), "%s?offline=true&arg=%s", name, text);
+	(void)snprintf(command, sizeof(command), "%s&arg=%s", name, text);
 	return node_call_open(
 		link, &(struct kubo_request){ .command = command, .idle_us = CONTENT_IDLE_US }, out,
 		err);
@@ -43,11 +43,14 @@ static bool check_block(const struct cid *cid, struct slice block, struct err *e
 bool block_stream_open(struct block_stream *s, struct node_link *link, const struct cid *root,
 		       struct err *err)
 {
+	const char *command = s->skips_missing ? "dag/export?offline=true&local-only=true"
+					       : "dag/export?offline=true";
+
 	assert(!s->call);
 	if (!block_can_check(root) && !root_block_parent(root, &s->parent))
 		return err_set(err, ERR_TOO_MUCH,
 			       "a block has a hash that is too long to be checked");
-	return open_call(link, "dag/export", s->parent.len > 0 ? &s->parent : root, &s->call, err);
+	return open_call(link, command, s->parent.len > 0 ? &s->parent : root, &s->call, err);
 }
 
 /* Kubo looks for a further block only after it has checked the last one. */
@@ -71,6 +74,10 @@ static bool take_block(struct block_stream *s, struct err *err)
 		return true;
 	if (block_can_check(&s->next.cid))
 		return check_block(&s->next.cid, s->next.data, err);
+	if (s->skips_missing) /* such an export is not known to check hashes */
+		return err_set(err, ERR_TOO_MUCH,
+			       "a partial CAR cannot be verified, because Pinfold lacks the hash "
+			       "function of a block");
 	s->has_next = s->done || car_blocks_has_rest(&s->car) || ends_at_missing_block(s);
 	if (!s->has_next)
 		s->car = before;
@@ -114,7 +121,7 @@ bool block_read(struct node_link *link, const struct cid *cid, struct buf *out, 
 	CLEANUP(node_call_free) struct node_call *call = NULL;
 	bool done = false;
 
-	if (!open_call(link, "block/get", cid, &call, err))
+	if (!open_call(link, "block/get?offline=true", cid, &call, err))
 		return false;
 	while (!done) {
 		if (!step_call(call, out, &done, err))

@@ -13,6 +13,7 @@
 
 struct block_stream { /* zeroed: closed */
 	struct node_call *call;
+	bool skips_missing; /* set before it is opened; an older Kubo still fails at such a block */
 
 	/* Private. */
 	struct car_blocks car;

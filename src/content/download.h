@@ -37,6 +37,7 @@ struct download_part { /* what it points to outlives the download */
 	struct slice name;                /* of a tar's first entry */
 	int64_t mtime;                    /* of those that have none, in seconds */
 	bool strict;                      /* a tar fails instead of leaving an entry out */
+	bool partial;                     /* a CAR leaves out the blocks that have not arrived */
 	const struct walk_position *from; /* of a walk; NULL: its root */
 	bool single;                      /* it ends after its first block */
 	const char *options; /* further parameters for Kubo, each with a leading '&'; may be NULL */

@@ -11,6 +11,8 @@ static void add_to_digest(struct digest *digest, const struct cid *cid)
 /* The current holder's next block that was not sent yet; NULL after the last. */
 static bool peek_unsent(struct download *d, const struct car_block **out, struct err *err)
 {
+	d->car.skips_missing =
+		d->part.partial && failover_kind(&d->source.failover) == HOLDER_UNFINISHED;
 	if (!d->car.call && !block_stream_open(&d->car, d->source.failover.link, &d->node.cid, err))
 		return false;
 	while (block_stream_peek(&d->car, out, err)) {

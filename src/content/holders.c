@@ -20,18 +20,19 @@
 #define RANK_DOWN       (UINT64_C(1) << 35)
 
 /* A node that has a copy under each version of a CID counts with the worse one, as they share blocks. */
-static void add_holder(struct holders *holders, uint32_t peer_no, enum holder_kind kind,
-		       struct arena *mem)
+static struct holder *add_holder(struct holders *holders, uint32_t peer_no, enum holder_kind kind,
+				 struct arena *mem)
 {
 	for (size_t i = 0; i < holders->n; i++) {
 		if (holders->at[i].peer_no != peer_no)
 			continue;
 		if (kind > holders->at[i].kind)
 			holders->at[i].kind = kind;
-		return;
+		return &holders->at[i];
 	}
 	holders->at = arena_grow(mem, holders->at, holders->n, &holders->cap, sizeof(*holders->at));
-	holders->at[holders->n++] = (struct holder){ .peer_no = peer_no, .kind = kind };
+	holders->at[holders->n] = (struct holder){ .peer_no = peer_no, .kind = kind };
+	return &holders->at[holders->n++];
 }
 
 void holders_add(struct holders *holders, const struct request *request,
@@ -57,11 +58,22 @@ void holders_add(struct holders *holders, const struct request *request,
 void holders_add_unfinished(struct holders *holders, const struct request *request,
 			    const struct cid_view *view, struct arena *mem)
 {
+	uint64_t most = 0;
+
 	if (holders_have(*holders, HOLDER_WHOLE))
 		return;
 	for (size_t i = 0; i < view->n_copies; i++)
-		if (request_use(request, &view->copies[i]).serves_unfinished)
-			add_holder(holders, view->copies[i].peer_no, HOLDER_UNFINISHED, mem);
+		if (copy_partial(&view->copies[i]).bytes > most)
+			most = copy_partial(&view->copies[i]).bytes;
+	for (size_t i = 0; i < view->n_copies; i++) {
+		const struct copy *copy = &view->copies[i];
+		struct holder *holder;
+
+		if (!request_use(request, copy).serves_unfinished)
+			continue;
+		holder = add_holder(holders, copy->peer_no, HOLDER_UNFINISHED, mem);
+		holder->is_behind = copy_partial(copy).bytes < most;
+	}
 }
 
 bool holders_have(struct holders holders, enum holder_kind kind)
@@ -178,7 +190,7 @@ static uint64_t rank(const struct failover *f, const struct holder *holder)
 {
 	const uint32_t peer_no = holder->peer_no;
 	const struct node_load *load = load_of(f->loads, peer_no);
-	uint64_t value = load->transfers + holder->kind * RANK_PER_KIND;
+	uint64_t value = load->transfers + (holder->kind + holder->is_behind) * RANK_PER_KIND;
 
 	if (!is_up(f, peer_no))
 		return RANK_DOWN;

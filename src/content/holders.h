@@ -14,6 +14,7 @@ enum holder_kind { HOLDER_WHOLE, HOLDER_DAMAGED, HOLDER_UNFINISHED }; /* the bes
 struct holder {
 	uint32_t peer_no;
 	enum holder_kind kind;
+	bool is_behind; /* more has arrived of another unfinished copy */
 
 	/* What one failover has found. */
 	bool is_suspected; /* a check of its copy was ordered */

@@ -139,7 +139,8 @@ static void the_least_busy_working_holder_comes_first(void **state UNUSED)
 static void incomplete_copies_come_last_and_are_asked_for_each_block(void **state UNUSED)
 {
 	static const struct nodes_ops ops = { .get = get, .link = open_link };
-	struct holder all[] = { { .peer_no = 1, .kind = HOLDER_UNFINISHED },
+	struct holder all[] = { { .peer_no = 5, .kind = HOLDER_UNFINISHED, .is_behind = true },
+				{ .peer_no = 1, .kind = HOLDER_UNFINISHED },
 				{ .peer_no = 2, .kind = HOLDER_DAMAGED },
 				{ .peer_no = DOWN_PEER, .kind = HOLDER_UNFINISHED },
 				{ .peer_no = 4, .kind = HOLDER_WHOLE } };
@@ -162,7 +163,7 @@ static void incomplete_copies_come_last_and_are_asked_for_each_block(void **stat
 		failover_give_up(&f, &err);
 		assert_int_equal(err.code, ERR_CORRUPT);
 	}
-	assert_int_equal(order, 4213421);
+	assert_int_equal(order, 421534215);
 	assert_int_equal(metrics_value(metrics, METRIC_CONTENT_FAILURES, VIA_DOWNLOAD, 0), 3);
 	node_loads_free(f.loads);
 }

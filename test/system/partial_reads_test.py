@@ -195,6 +195,17 @@ class Unfinished(Site):
         self.cli("get", self.pin, "-o", str(self.home / "out"))
         self.assertTrue(self.saved() == self.files)
 
+    def test_a_car_rescues_any_dag(self):
+        first, absent, last = (os.urandom(20) for _ in range(3))
+        links = (self.node.put_block(first), servers.cid_of(absent), self.node.put_block(last))
+        self.fail_once(self.node.put_node(*links))
+        car = self.dir / f"{self.pin}.car"
+        self.assertIn(servers.cid_of(absent), self.cli("get", self.pin, "--car", "-o", str(car), code=1).stderr)
+        self.assertTrue(first in car.read_bytes() and last in car.read_bytes())
+        self.assertEqual(self.ask("/content", format="car").status, 409)
+        self.p.ask("POST", "/v1/deny", {"cid": servers.cid_of(last)})
+        self.assertEqual(self.ask("/content", format="car", partial="true").status, 403)
+
     def test_other_layouts(self):
         for flags in (["--raw-leaves=false", "--max-directory-links=2", "--max-hamt-fanout=8"], ["--hash=blake3"]):
             self.store(*flags, more={"b": b"twice", "media/q": b"twice"})

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "cli/cmd/pin_ref.h"
+#include "cli/cmd/pin_unfinished.h"
 #include "cli/commands.h"
 #include "cli/fetch_tree.h"
 #include "cli/table.h"
@@ -116,6 +117,7 @@ static enum exit_code save(struct saving *saving, const struct source *s, const 
 enum exit_code cmd_get(struct invocation *in)
 {
 	CLEANUP(source) struct source s = { 0 };
+	CLEANUP(json) json_t *gaps = NULL;
 	const char *dest = given(in, "output"), *type;
 	const bool car = is_given(in, "car");
 	enum exit_code code = source_stat(in, &s);
@@ -132,9 +134,19 @@ enum exit_code cmd_get(struct invocation *in)
 	if (!strcmp(type, "file"))
 		saving.receiver.total =
 			(uint64_t)json_integer_value(json_object_get(s.stat, "size"));
+	if (car && s.path[strspn(s.path, "/")] == '\0')
+		gaps = unfinished_gaps(&s.client, s.id);
+	saving.is_partial = gaps != NULL;
 	progress_start(&saving.receiver.progress);
 	code = save(&saving, &s, type, dest, &saved);
 	progress_clear(&saving.receiver.progress);
+	if (saved && gaps) {
+		(void)fputs(
+			"pinfold: The pin is unfinished, so the CAR has only what has arrived.\n",
+			stderr);
+		saving.left_out = unfinished_print_missing(gaps, stderr, in->mem);
+		code = EXIT_FAILED;
+	}
 	if (saved)
 		report_saved(&saving, dest);
 	return code;

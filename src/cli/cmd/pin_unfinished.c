@@ -44,19 +44,38 @@ static void print_amounts(const json_t *unfinished, const json_t *report, struct
 		       size_text(number(unfinished, "min_size"), mem));
 }
 
-static void print_missing(const json_t *report, struct arena *mem)
+static json_t *search(struct client *client, const char *id)
+{
+	return client_try_get(client, arena_printf(client->in->mem, "/v1/pins/%s/missing", id));
+}
+
+json_t *unfinished_gaps(struct client *client, const char *id)
+{
+	CLEANUP(json)
+	json_t *pin = client_try_get(client, arena_printf(client->in->mem, "/v1/pins/%s", id));
+	CLEANUP(json) json_t *report = NULL;
+
+	if (is_set(json_object_get(pin, "unfinished"), "attempt_failed"))
+		report = search(client, id);
+	if (is_set(report, "complete") && json_array_size(json_object_get(report, "missing")) == 0)
+		return NULL;
+	return TAKE(report);
+}
+
+size_t unfinished_print_missing(const json_t *report, FILE *out, struct arena *mem)
 {
 	const json_t *missing = json_object_get(report, "missing");
 
-	putchar('\n');
 	if (json_array_size(missing) > 0)
-		puts("No node has a good copy of these blocks:");
+		fputs("No node has a good copy of these blocks:\n", out);
 	for (size_t i = 0; i < json_array_size(missing); i++)
-		printf("  %s  %s\n",
-		       text_cleaned(member(mem, json_array_get(missing, i), "cid", "?"), mem),
-		       text_cleaned(member(mem, json_array_get(missing, i), "path", ""), mem));
+		fprintf(out, "  %s  %s\n",
+			text_cleaned(member(mem, json_array_get(missing, i), "cid", "?"), mem),
+			text_cleaned(member(mem, json_array_get(missing, i), "path", ""), mem));
 	if (!is_set(report, "complete"))
-		puts("The search for missing blocks has covered only a part of the content.");
+		fputs("The search for missing blocks has covered only a part of the content.\n",
+		      out);
+	return json_array_size(missing);
 }
 
 void unfinished_print(struct client *client, const json_t *pin)
@@ -73,14 +92,16 @@ void unfinished_print(struct client *client, const json_t *pin)
 		return;
 	}
 	if (is_set(unfinished, "attempt_failed") || is_set(pin, "lost"))
-		report = client_try_get(client, arena_printf(mem, "/v1/pins/%s/missing", id));
+		report = search(client, id);
 	if (is_set(unfinished, "attempt_failed") || number(unfinished, "arrived_bytes") > 0) {
 		print_amounts(unfinished, report, mem);
 		puts(unfinished_lines(pin, mem));
 	}
-	if (report)
-		print_missing(report, mem);
+	if (!report)
+		return;
+	putchar('\n');
+	unfinished_print_missing(report, stdout, mem);
 	if (number(report, "found_blocks") > 0)
-		printf("`pinfold get %s%s` saves the whole files, and names the others.\n", id,
-		       owner);
+		printf("`pinfold get %s%s` saves the whole files of a directory%s.\n", id, owner,
+		       unfinished ? ", and --car all blocks that have arrived" : "");
 }

@@ -27,6 +27,19 @@ static bool read_walk_options(struct call *c, struct download_part *part, struct
 	return walk_parse_position(from, position, err) || err_wrap(err, "from");
 }
 
+static bool read_car_options(struct call *c, struct download_part *part, struct err *err)
+{
+	struct slice partial;
+
+	if (!query_one(c->req->query, "partial", c->mem, &partial, err))
+		return false;
+	part->partial = slice_eq_str(partial, "true");
+	if (partial.len > 0 && !part->partial && !slice_eq_str(partial, "false"))
+		return err_set(err, ERR_INVALID, "partial must be true or false");
+	return !part->partial || part->format == DOWNLOAD_CAR ||
+	       err_set(err, ERR_INVALID, "partial requires format=car");
+}
+
 static bool download(struct call *c, struct download_ask ask, bool has_format, struct err *err)
 {
 	struct slice path, format = { 0 };
@@ -38,7 +51,8 @@ static bool download(struct call *c, struct download_ask ask, bool has_format, s
 	    (has_format && !query_one(c->req->query, "format", c->mem, &format, &why)) ||
 	    !download_ask_set(&ask, path, format, c->mem, &why))
 		return reply_error(c, API_INVALID, why.text);
-	if (has_format && !read_walk_options(c, &ask.part, &why))
+	if (has_format &&
+	    (!read_walk_options(c, &ask.part, &why) || !read_car_options(c, &ask.part, &why)))
 		return reply_error(c, API_INVALID, why.text);
 	return download_reply(c, &ask, err);
 }
