@@ -22,7 +22,6 @@ static const char *const fixed[PROBE_COMMANDS] = {
 	[PROBE_GATEWAY] = "GET /ipfs/bafkqaaa\nX-Forwarded-Host: 127.0.0.1",
 	[PROBE_LATE_ERROR] = ("dag/export?offline=true&arg=" BROKEN_DAG),
 	[PROBE_LARGE_BODY] = ("add" NO_EFFECT),
-	[PROBE_FILES_MKDIR] = ("files/mkdir" NO_EFFECT),
 	[PROBE_FILES_CP] = ("files/cp" NO_EFFECT),
 	[PROBE_FILES_RM] = ("files/rm" NO_EFFECT),
 };

@@ -111,7 +111,7 @@ static struct node_result judge_optional_commands(const struct judge *j)
 {
 	const char *refused = "";
 
-	for (unsigned probe = PROBE_FILES_MKDIR; probe <= PROBE_FILES_RM; probe++) {
+	for (unsigned probe = PROBE_FILES_CP; probe <= PROBE_FILES_RM; probe++) {
 		const char *command = kubo_probe_command(probe, j->mem);
 
 		if (error_of(j, probe)->code == ERR_DENIED)

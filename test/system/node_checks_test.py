@@ -80,7 +80,7 @@ class Restarts(Site):
         self.addCleanup(self.site.check)
         self.addCleanup(self.site.restart, "API.Authorizations", None)
         self.assertEqual(self.site.check(), {})
-        self.assertIn("refuses files/mkdir, files/cp, files/rm", self.p.cli("peer", "check", self.second.id).stdout)
+        self.assertIn("refuses files/cp, files/rm", self.p.cli("peer", "check", self.second.id).stdout)
 
     def test_a_node_that_returns_is_checked_without_an_order(self):
         for broken in (True, False):
