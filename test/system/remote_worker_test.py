@@ -222,6 +222,7 @@ class FakeNodes(servers.Story):
             ],
             [{}] * 4,
         )
+        self.assertEqual(int(call("GetAllowance", peer=no, cid=binary, needed_bytes=1 << 30)["bytes"]), (1 << 64) - 1)
         self.assertNotIn("verdict", call("CheckUnpins", peer=no, checks=[{"cid": binary}])["checks"][0])
 
         report = {
