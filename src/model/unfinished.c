@@ -125,7 +125,10 @@ size_t unfinished_notes(const struct unfinished_pin *u, const char *notes[UNFINI
 		notes[n++] =
 			"Not found on the network yet. Check the CID, and that a node with the "
 			"content is online. Add that node as an origin, or upload the content.";
-	if (limit_of(u->partial)->note)
+	if (u->partial.limit == FETCH_LIMIT_QUOTA && u->partial.min_size == 0)
+		notes[n++] = "The fetch waits because other pins of this owner exceed its quota. "
+			     "Remove those, or ask for a higher quota.";
+	else if (limit_of(u->partial)->note)
 		notes[n++] = limit_of(u->partial)->note;
 	if (state_of(u->partial)->note)
 		notes[n++] = state_of(u->partial)->note;

@@ -66,8 +66,9 @@ static struct allowance allowance_of_copies(const struct cid_view *view)
 
 		was_complete |= use.had_content;
 		is_complete |= use.is_charged;
-		/* A small size may be that of an earlier direct pin, and fits into any allowance. */
-		was_large |= use.had_content && (size == 0 || size > ALLOWANCE_MARGIN_MIN);
+		/* A small size may be that of an earlier direct pin, unless the copy still has the DAG. */
+		was_large |= use.had_content &&
+			     (size == 0 || size > ALLOWANCE_MARGIN_MIN || use.is_source);
 	}
 	return (struct allowance){ .bytes = was_large ? ALLOWANCE_UNLIMITED : ALLOWANCE_MARGIN_MIN,
 				   .is_irreplaceable = was_complete && !is_complete };
@@ -101,6 +102,7 @@ bool allowance_read(struct store *store, uint64_t default_quota, struct slice ci
 			continue;
 		if (slice_eq(create->owner, last_owner) && ulid_is_zero(&create->replaces))
 			continue;
+		out->is_shared |= last_owner.len > 0 && !slice_eq(create->owner, last_owner);
 		last_owner = create->owner;
 		if (!read_quota(store, default_quota, create, &use, err))
 			return false;

@@ -13,6 +13,7 @@
 
 struct allowance {
 	uint64_t bytes;
+	bool is_shared;        /* the quotas of several owners were considered */
 	bool is_irreplaceable; /* the DAG was complete once, and no copy has it now */
 };
 

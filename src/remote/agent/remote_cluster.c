@@ -256,6 +256,7 @@ static bool allowance(struct cluster *cluster, uint32_t peer_no, struct slice ci
 	reply = CALL("GetAllowance", query, allowance);
 	if (reply)
 		*out = (struct allowance){ .bytes = reply->bytes,
+					   .is_shared = reply->shared,
 					   .is_irreplaceable = reply->irreplaceable };
 	return reply != NULL;
 }

@@ -341,6 +341,7 @@ static bool call_allowance(struct worker_call *call, struct err *err)
 			       &allowance, err))
 		return false;
 	out->bytes = allowance.bytes;
+	out->shared = allowance.is_shared;
 	out->irreplaceable = allowance.is_irreplaceable;
 	return reply_with(call, &out->base);
 }

@@ -239,6 +239,8 @@ struct slice copy_error_shown(const struct copy *c, const struct pin_extra *extr
 	}
 	if (c->error.len == 0 || extra->admin || c->failure == FAILURE_DENIED)
 		return c->error;
+	if (copy_partial(c).limit == FETCH_LIMIT_QUOTA && copy_partial(c).min_size == 0)
+		return SLICE_LIT("other pins of this owner exceed its quota");
 	if (copy_partial(c).limit == FETCH_LIMIT_QUOTA)
 		return SLICE_LIT("the content exceeds the owner's quota");
 	if (copy_partial(c).limit == FETCH_LIMIT_ROOM)

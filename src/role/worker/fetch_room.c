@@ -47,3 +47,34 @@ bool room_takes_another(struct node_room room, unsigned n_unreported)
 		return true;
 	return room.used + n_unreported * RESERVE_USUAL < room.capacity;
 }
+
+static unsigned index_of(const struct quota_overruns *overruns, struct slice owner)
+{
+	const uint64_t hash = slice_hash(owner);
+	unsigned i = 0;
+
+	while (i < overruns->n && overruns->at[i].owner_hash != hash)
+		i++;
+	return i;
+}
+
+void overruns_add(struct quota_overruns *overruns, struct slice owner, uint64_t bytes)
+{
+	const unsigned i = index_of(overruns, owner);
+
+	if (i == OVERRUNS_MAX)
+		return;
+	overruns->n += i == overruns->n;
+	overruns->at[i].owner_hash = slice_hash(owner);
+	overruns->at[i].bytes += bytes;
+	overruns->at[i].pins++;
+}
+
+bool overruns_exclude(const struct quota_overruns *overruns, struct slice owner, uint64_t capacity)
+{
+	const unsigned i = index_of(overruns, owner);
+
+	if (i == overruns->n || capacity == 0)
+		return false;
+	return overruns->at[i].pins > 1 && overruns->at[i].bytes > capacity / 10;
+}

@@ -91,9 +91,23 @@ static void fewer_fetches_start_at_once_as_a_node_fills(void **state UNUSED)
 	assert_true(room_takes_another((struct node_room){ USED(200) }, 0));
 }
 
+static void one_overrun_excludes_nobody_and_several_only_their_owner(void **state UNUSED)
+{
+	struct quota_overruns overruns = { 0 };
+
+	overruns_add(&overruns, SLICE_LIT("a"), 50 * MB);
+	overruns_add(&overruns, SLICE_LIT("b"), MB);
+	assert_false(overruns_exclude(&overruns, SLICE_LIT("a"), 100 * MB));
+	overruns_add(&overruns, SLICE_LIT("a"), MB);
+	overruns_add(&overruns, SLICE_LIT("b"), MB);
+	assert_true(overruns_exclude(&overruns, SLICE_LIT("a"), 100 * MB));
+	assert_false(overruns_exclude(&overruns, SLICE_LIT("b"), 100 * MB));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(one_overrun_excludes_nobody_and_several_only_their_owner),
 		cmocka_unit_test(each_row_is_decided_as_listed),
 		cmocka_unit_test(a_stopped_fetch_is_not_admitted_again),
 		cmocka_unit_test(fewer_fetches_start_at_once_as_a_node_fills),

@@ -169,12 +169,29 @@ static bool quota_stops(struct node *node, struct task *t)
 	return ask_allowance(node, t, walked) && walked > t->fetch.allowance;
 }
 
+/* Each fetch has the whole allowance, so a list of oversized pins would fill the node all the same (rule R15). */
+static bool overruns_refuse(struct node *node, const struct task *t)
+{
+	struct allowance allowance;
+
+	if (!overruns_exclude(&node->limits.overruns, t->owner, node->capacity_bytes))
+		return false;
+	if (!limits_ask(node, &t->cid, ALLOWANCE_UNLIMITED, &allowance))
+		return false;
+	return allowance.bytes != ALLOWANCE_UNLIMITED && !allowance.is_shared &&
+	       !allowance.is_irreplaceable;
+}
+
 /* Without an answer, a task stays as it was, unless a new order may stand for another owner. */
 static bool quota_refuses(struct node *node, struct task *t)
 {
 	const struct copy_partial facts = t->partial.facts;
 
-	if (facts.min_size <= ALLOWANCE_MARGIN_MIN || !partial_wants_dag(t))
+	if (!partial_wants_dag(t) || cid_codec(&t->cid) == CODEC_RAW)
+		return false;
+	if (facts.state <= PARTIAL_NONE)
+		return overruns_refuse(node, t);
+	if (facts.min_size <= ALLOWANCE_MARGIN_MIN)
 		return false;
 	/* Blocks that were within the quota stay protected while the rest is not to be found. */
 	if (t->copy.failure == FAILURE_STALLED && facts.bytes == facts.min_size &&
@@ -209,6 +226,9 @@ static const char *failure_text(const struct task *t, struct arena *mem)
 {
 	const uint64_t size = t->partial.facts.min_size;
 
+	if (size == 0 && t->fetch.limit == FETCH_LIMIT_QUOTA)
+		return "not fetched: the owner's other pins that exceed its quota already take a "
+		       "tenth of the node";
 	if (size == 0 || !partial_wants_dag(t))
 		return "not fetched: the node has reached its Datastore.StorageMax";
 	return arena_printf(mem, "fetch stopped: the content has at least %s, %s",
@@ -216,6 +236,15 @@ static const char *failure_text(const struct task *t, struct arena *mem)
 			    t->fetch.limit == FETCH_LIMIT_QUOTA
 				    ? "which exceeds the storage quota"
 				    : "and the node has no room for it");
+}
+
+static void count_overrun(void *ctx, struct task *t)
+{
+	struct node *node = ctx;
+
+	if (t->partial.facts.limit == FETCH_LIMIT_QUOTA &&
+	    partial_facts(node, t).state == PARTIAL_OVERSIZED)
+		overruns_add(&node->limits.overruns, t->owner, t->partial.facts.bytes);
 }
 
 /* Servers of earlier releases know only the kind of failure.  They move the copy for lack of space, and leave
@@ -227,7 +256,10 @@ bool limits_fail(struct node *node, struct task *t, struct err *err)
 	assert(limit != FETCH_LIMIT_NONE);
 	if (t->partial.facts.state == PARTIAL_UNKNOWN)
 		t->partial.facts.state = PARTIAL_NONE;
-	t->partial.facts.limit = (uint8_t)limit;
+	if (t->partial.facts.limit != limit) {
+		t->partial.facts.limit = (uint8_t)limit;
+		count_overrun(node, t);
+	}
 	node->limits.may_have_limited = true;
 	return node_fail(node, t, limit == FETCH_LIMIT_QUOTA ? FAILURE_INVALID : FAILURE_NO_SPACE,
 			 failure_text(t, node->worker->mem), err);
@@ -311,6 +343,8 @@ static void resume_fetches(struct node *node)
 {
 	struct resume_check check = { .node = node, .room = room_of(node) };
 
+	node->limits.overruns = (struct quota_overruns){ 0 };
+	journal_each(&node->journal, count_overrun, node);
 	journal_each(&node->journal, check_limited, &check);
 	node->limits.may_have_limited = check.n_limited > 0;
 	node->limits.resume_round += !check.is_round_open;
