@@ -94,7 +94,7 @@ static bool should_begin(struct node *node)
 	       !any_running(node->worker);
 }
 
-static void postpone(struct node *node)
+static bool postpone(struct node *node, struct err *err)
 {
 	log_warn("garbage collection on node %s is postponed until a fetch ends whose blocks its "
 		 "MFS cannot protect; "
@@ -103,6 +103,10 @@ static void postpone(struct node *node)
 	node->gc.phase = GC_NONE;
 	node->gc.is_postponed = true;
 	protect_reset(node);
+	for (struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
+		if (!partial_report_unprotected(node, t, err))
+			return false;
+	return true;
 }
 
 static void compare_first(struct node *node)
@@ -230,10 +234,8 @@ static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 					   advice(node)));
 		return true;
 	}
-	if (has_unprotected_fetch(node)) {
-		postpone(node);
-		return true;
-	}
+	if (has_unprotected_fetch(node))
+		return postpone(node, err);
 	if (!protect_is_ready(node))
 		return true;
 	if (node->gc.until <= node_mono_us(node))

@@ -71,6 +71,14 @@ static void note_blocks(struct copy_partial *facts, uint64_t bytes)
 		facts->min_size = bytes;
 }
 
+bool partial_report_unprotected(struct node *node, struct task *t, struct err *err)
+{
+	if (t->copy.attempts > 0 || !partial_is_growing(t) || protect_is_possible(node, t))
+		return true;
+	note_blocks(&t->partial.facts, t->fetch.seen.bytes);
+	return node_report(node, t, COPY_PINNING, err);
+}
+
 void partial_fetched(struct task *t, const struct kubo_done *done)
 {
 	struct copy_partial *facts = &t->partial.facts;

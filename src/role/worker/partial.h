@@ -25,6 +25,9 @@ struct copy_partial partial_facts(const struct node *node, const struct task *ta
 /* The node's used bytes were measured while the task fetches. */
 void partial_measured(const struct node *node, struct task *task);
 
+/* Reports a first attempt that postpones a collection, so that its owner knows before it fails. */
+bool partial_report_unprotected(struct node *node, struct task *task, struct err *err) MUST_CHECK;
+
 /* The task's fetch has ended. */
 void partial_fetched(struct task *task, const struct kubo_done *done);
 

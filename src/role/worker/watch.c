@@ -186,7 +186,7 @@ void node_break_off(struct node *node, bool all)
 	{
 		if (t->step != TASK_FETCHING && t->step != TASK_COUNTING)
 			continue;
-		if (!all && has_blocks(node, t))
+		if (!all && (t->copy.attempts == 0 ? has_blocks(node, t) : partial_is_growing(t)))
 			continue;
 		t->renewed = true; /* no failure of its own */
 		t->fetch.is_stopped |= node->disk_full;

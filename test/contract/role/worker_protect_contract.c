@@ -193,6 +193,7 @@ static void without_mfs_a_collection_waits_for_a_fetch_but_not_for_a_failed_pin(
 	assert_int_equal(status(r, other), STATUS_PINNED);
 	roles_run(r, 3 * US_PER_MIN);
 	assert_int_equal(runs(r), 0);
+	assert_int_equal(partial_of(r, 2).state, PARTIAL_UNPROTECTED);
 	roles_run(r, 2 * US_PER_MIN);
 	assert_int_equal(status(r, slow), STATUS_PINNED);
 	assert_int_equal(runs(r), 1);
@@ -213,6 +214,46 @@ static void entries_are_removed_after_a_crash(void **state UNUSED)
 	assert_false(fake_kubo_in_mfs(r->fake, 0, roles_text(r, 1)));
 }
 
+static void a_list_of_pins_over_the_quota_leaves_room_for_other_owners(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 400);
+	struct ulid shared;
+	bool found;
+
+	set_quota(r, 1);
+	cluster_set_default_quota(r->cluster, 100 * MB);
+	for (unsigned i = 0; i < 80; i++)
+		pin_large(r, i, 20);
+	roles_run(r, 5 * US_PER_MIN);
+	assert_in_range(fake_kubo_bytes(r->fake, 0, NULL), 40 * MB, 100 * MB);
+	pin_large(r, 100, 20);
+	shared = roles_pin(r, "bob", 100, NULL);
+	roles_run(r, 10 * US_PER_S);
+	assert_int_equal(roles_status(r, "bob", shared, &found), STATUS_PINNED);
+	collect(r, false);
+	assert_in_range(fake_kubo_bytes(r->fake, 0, NULL), 60 * MB,
+			120 * MB); /* the next ones have their turn */
+	fake_kubo_knobs(r->fake, 0)->storage_max = 2000 * MB;
+	set_quota(r, 2000);
+	roles_run(r, 3 * US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 81);
+}
+
+static void a_retry_that_gets_nothing_new_does_not_hold_a_collection_up(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+
+	pin_with_gap(r, 1, 10, FAKE_GAP_MISSING);
+	for (unsigned adds = 0; adds < 2; adds++) /* until the next attempt begins */
+		while (fake_kubo_seen(r->fake, 0)->adds != adds)
+			roles_run(r, US_PER_S / 2);
+	roles_run(r, US_PER_S);
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
+	roles_run(r, 2 * US_PER_S);
+	assert_int_equal(runs(r), 1);
+	assert_int_equal(stored_bytes(r, 1), 10 * MB - BLOCK);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -228,6 +269,8 @@ int main(void)
 		cmocka_unit_test(
 			without_mfs_a_collection_waits_for_a_fetch_but_not_for_a_failed_pin),
 		cmocka_unit_test(entries_are_removed_after_a_crash),
+		cmocka_unit_test(a_list_of_pins_over_the_quota_leaves_room_for_other_owners),
+		cmocka_unit_test(a_retry_that_gets_nothing_new_does_not_hold_a_collection_up),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
