@@ -221,6 +221,13 @@ class Collections(WithProvider):
         self.collect(self.node)
         self.assertEqual([self.node.has(cid) for cid in (cid_of(junk), *arrived)], [False, True, True, True])
 
+    def test_a_car_saves_what_has_arrived_during_the_first_attempt(self):
+        p, data, car = self.serve(self.own, worker={"worker_stall_timeout": "1h"}), os.urandom(20), self.dir / "a.car"
+        pin = p.pin(self.node.put_node(cid_of("absent"), put(self.node, data)))
+        until(lambda: "unfinished" in self.get(pin), "its fetch has begun")
+        self.assertIn(cid_of("absent"), p.cli("get", pin, "--car", "-o", str(car), code=1).stderr)
+        self.assertIn(data, car.read_bytes())
+
     def test_an_error_names_a_file_that_was_moved(self):
         photos = pathlib.Path(self.node.tool.dir, "photos")
         photos.mkdir()

@@ -39,7 +39,7 @@ static void print_amounts(const json_t *unfinished, const json_t *report, struct
 		       size_text(arrived, mem));
 	else
 		printf("\nUnfinished%s.", report ? ": no block is on a node" : "");
-	if (number(unfinished, "min_size") > arrived || json_object_get(unfinished, "limit"))
+	if (number(unfinished, "min_size") > (json_object_get(unfinished, "limit") ? 0 : arrived))
 		printf(" The content is at least %s.",
 		       size_text(number(unfinished, "min_size"), mem));
 }
@@ -55,7 +55,7 @@ json_t *unfinished_gaps(struct client *client, const char *id)
 	json_t *pin = client_try_get(client, arena_printf(client->in->mem, "/v1/pins/%s", id));
 	CLEANUP(json) json_t *report = NULL;
 
-	if (is_set(json_object_get(pin, "unfinished"), "attempt_failed"))
+	if (json_object_get(pin, "unfinished"))
 		report = search(client, id);
 	if (is_set(report, "complete") && json_array_size(json_object_get(report, "missing")) == 0)
 		return NULL;
@@ -100,7 +100,8 @@ void unfinished_print(struct client *client, const json_t *pin)
 	if (!report)
 		return;
 	putchar('\n');
-	unfinished_print_missing(report, stdout, mem);
+	if (!json_object_get(unfinished, "limit")) /* the list would only bury that reason */
+		unfinished_print_missing(report, stdout, mem);
 	if (number(report, "found_blocks") > 0)
 		printf("`pinfold get %s%s` saves the whole files of a directory%s.\n", id, owner,
 		       unfinished ? ", and --car all blocks that have arrived" : "");
