@@ -104,7 +104,8 @@ def secrets_option(directory, state):
 
 def idle_server(directory, state, **options):
     """A server whose only node is unreachable, so that it has no reason to move a copy."""
-    options = {"peer_grace": "24h", **state.get("options", {}), **secrets_option(directory, state), **options}
+    waits = {"peer_down_after": "1h", "peer_grace": "24h"}
+    options = {**waits, **state.get("options", {}), **secrets_option(directory, state), **options}
     p = servers.Pinfold(directory, [f"http://127.0.0.1:{servers.free_port()}"], **options)
     p.dir.mkdir(parents=True, mode=0o700, exist_ok=True)
     (p.dir / "admin.key").touch(0o600)
