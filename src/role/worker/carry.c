@@ -543,6 +543,11 @@ static bool after_cancel(struct node *node, struct task *t, const struct kubo_do
 			 err);
 }
 
+static bool is_first_fetch(const struct task *t)
+{
+	return !copy_was_held(&t->copy) && !t->damaged;
+}
+
 /* The last progress of a fetch tells the bytes of all blocks, each once, as dag/stat would; only
  * where it tells none (direct pins, Kubo before 0.40) the size is asked for. */
 static bool after_fetch(struct node *node, struct task *t, const struct kubo_done *done,
@@ -571,9 +576,10 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 				 err);
 	if (done->outcome == KUBO_NOT_LOCAL && t->fetch.limit != FETCH_LIMIT_NONE)
 		return limits_fail(node, t, err);
-	if (done->outcome == KUBO_DISK_FULL && t->partial.needs_count && !copy_was_held(&t->copy)) {
+	if (done->outcome == KUBO_DISK_FULL && t->partial.needs_count && is_first_fetch(t)) {
 		space_see(node, done->outcome);
 		t->fetch.has_filled_disk = true;
+		task_set_error(t, slice_str(done->text));
 		return count(node, t, err);
 	}
 	return node_fail_call(node, t, done, err);
@@ -594,7 +600,10 @@ static bool after_count(struct node *node, struct task *t, const struct kubo_don
 	if (done->outcome != KUBO_NOT_LOCAL &&
 	    copy_was_held(&t->copy)) /* its blocks may all be there */
 		return node_fail_call(node, t, done, err);
-	return fail_for_space(node, t, err);
+	if (t->fetch.limit != FETCH_LIMIT_NONE)
+		return limits_fail(node, t, err);
+	return node_fail(node, t, FAILURE_NO_SPACE,
+			 (const char *)arena_copy(node->worker->mem, t->copy.error).ptr, err);
 }
 
 static bool after_removal(struct node *node, struct task *t, const struct kubo_done *done,
