@@ -51,6 +51,8 @@ test('sim charges a root that a recursive pin does not pay for', pinfold_sim, ar
 test('sim counts a root whose removal was refused', pinfold_sim, args: ['--seed', '388'], suite: 'sim', timeout: 300)
 test('sim charges a direct pin of a raw block on a draining node', pinfold_sim, args: ['--seed', '2532'],
   suite: ['sim', 'more'], timeout: 300)
+test('sim resumes a fetch whose full node has restarted', pinfold_sim, args: ['--seed', '1897'], suite: ['sim', 'more'],
+  timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',
   timeout: 0, is_parallel: false)
 # 100,000 seeds on two cores.

@@ -276,7 +276,7 @@ static bool node_up(struct node *node, const struct kubo_node_id *who, struct er
 	node->compare_at = 0;
 	recent_forget(&node->scrub.queue, NULL); /* its repository may have been replaced */
 	log_info("node %u is up: %s at %s", node->peer_no, who->peer_id, node->options.kubo.url);
-	node->limits.full_at = 0;
+	node->limits.full_at = node->limits.full_for_us = 0;
 	node->protection.cp_refused = false;
 	if (!node_gc_holds(node))
 		protect_reset(node);
