@@ -41,6 +41,7 @@ TESTS = {
     "totals": ["test/contract/role/reconciler_counts_contract"],
     "doubts": ["test/sim/races_test"],
     "anchor": ["test/contract/role/worker_removals_contract"],
+    "repair-quota": ["test/contract/role/worker_limits_contract"],
     "floor": ["test/contract/store/store_loose_test"],
     "derive-first": ["test/sim/races_test", "a_change_elsewhere_wins_over_a_report"],
     "record-floor": ["test/sim/races_test", "a_change_elsewhere_wins_over_a_report"],
