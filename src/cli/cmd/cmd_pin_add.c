@@ -44,7 +44,7 @@ static enum exit_code create_all(struct client *client, json_t **pins, size_t *n
 	return worst;
 }
 
-/* What would be passed over without a word, or be found wrong behind pins that were made. */
+/* Refuses arguments that would be ignored silently, or would fail only after some pins exist. */
 static enum exit_code check_add(const struct invocation *in)
 {
 	for (size_t i = 0; i < in->n_args && in->n_args > 1; i++)

@@ -96,7 +96,7 @@ enum exit_code pin_wait_all(struct client *client, int64_t until_us, json_t **pi
 {
 	enum exit_code worst = EXIT_DONE;
 
-	for (size_t i = 0; i < n; i++) /* whoever interrupts it has every id */
+	for (size_t i = 0; i < n; i++) /* print all ids first, in case the wait is interrupted */
 		tell_waiting(pins[i], NULL);
 	for (size_t i = 0; i < n; i++) {
 		const char *id = member(client->in->mem, pins[i], "id", "");
