@@ -7,7 +7,7 @@ base = declare_dependency(
   include_directories: inc, dependencies: threads)
 
 foreach t : ['alloc', 'arena', 'backoff', 'buf', 'cache', 'counted', 'leb128', 'log', 'loopback', 'map',
-             'metrics', 'percent', 'text_input', 'wakeup']
+             'metrics', 'percent', 'size_text', 'text_input', 'wakeup']
   test('base/' + t, executable('base_' + t + '_test', t + '_test.c', dependencies: [base, cmocka]),
     suite: 'unit')
 endforeach
