@@ -25,8 +25,7 @@ struct upload {
 	struct arena *mem;
 	struct upload_status status;
 	struct pin_settings settings; /* of the pins */
-	struct slice_list
-		preferred; /* the nodes that were asked for, or those of the replaced pin */
+	struct slice_list predecessor_nodes;
 	struct node_loan loan;
 	struct node_call *call;
 	struct upload_body *body; /* NULL: it is passed on verbatim */
@@ -360,24 +359,11 @@ static bool check_car(struct upload *u, struct root *root, struct err *err)
 		       missing);
 }
 
-/* As many other nodes of the replaced pin as leave a copy for the node that has the content. */
-static struct slice_list inherited_nodes(const struct upload *u)
-{
-	struct slice_list others = { .at = arena_new_array(u->mem, struct slice, u->preferred.n) };
-
-	for (size_t i = 0; i < u->preferred.n && (int32_t)others.n + 1 < u->settings.rf_max; i++)
-		if (!slice_eq(u->preferred.at[i], u->loan.peer_id))
-			others.at[others.n++] = u->preferred.at[i];
-	return others;
-}
-
 /* The node that has the content is the first to be asked for a copy. */
 static void prefer_node(const struct upload *u, struct slice_list *allocations)
 {
 	struct slice *peers;
 
-	if (allocations->n == 0)
-		*allocations = inherited_nodes(u);
 	if (slice_list_has(*allocations, u->loan.peer_id))
 		return;
 	peers = arena_new_array(u->mem, struct slice, allocations->n + 1);
@@ -588,7 +574,7 @@ bool upload_check(struct upload *u, struct err *err)
 		}
 		u->quota_left = prospect.bytes_left;
 		u->settings = prospect.settings;
-		u->preferred = prospect.allocations;
+		u->predecessor_nodes = prospect.predecessor_nodes;
 	}
 	fits(u, r->announced_bytes);
 	return true;
@@ -617,8 +603,9 @@ bool upload_start(struct upload *u, struct err *err)
 	};
 	const struct node_needs needs = { .zones = u->settings.zones,
 					  .tags = u->settings.peer_tags,
-					  .preferred = u->preferred.n > 0 ? u->preferred
-									  : o->ask.allocations,
+					  .preferred = o->ask.allocations.n > 0
+							       ? o->ask.allocations
+							       : u->predecessor_nodes,
 					  .bytes = stores_nothing(u) ? 0 : r->announced_bytes + 1 };
 	struct rand rand;
 

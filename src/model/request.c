@@ -300,6 +300,7 @@ struct fact fact_copy(struct arena *mem, const struct fact *fact)
 	f.cid = arena_copy(mem, fact->cid);
 	f.owner = arena_copy(mem, fact->owner);
 	f.allocations = slice_list_copy(mem, fact->allocations);
+	f.predecessor_nodes = slice_list_copy(mem, fact->predecessor_nodes);
 	f.pin_proto = arena_copy(mem, fact->pin_proto);
 	f.settings = pin_settings_copy(&fact->settings, mem);
 	f.stamps = arena_copy(mem, fact->stamps);

@@ -52,6 +52,8 @@ struct fact {
 	uint8_t cid_base;              /* multibase character of the text as given; 'Q' for v0 */
 	struct slice_list allocations; /* peer ids wished, text */
 	struct slice pin_proto;        /* ipfs-cluster's api.pb.Pin it came from, or empty */
+	/* The peer ids of the nodes that had the previous version, and so probably most blocks. */
+	struct slice_list predecessor_nodes;
 
 	/* FACT_REVISION: always the whole set.  A creation has `origins` (request_origins()), and
 	 * after an import what its source said beside `pin_proto` (reimport.h). */

@@ -88,6 +88,8 @@ void demands_read(struct step *s)
 			look_again_at(s, r->revision->retry_at);
 		else
 			s->retry_at = max_us(s->retry_at, r->revision->retry_at);
+		if (list_cmp(r->create->predecessor_nodes, s->predecessor_nodes) > 0)
+			s->predecessor_nodes = r->create->predecessor_nodes;
 		s->demands[n++] = demand_of(r);
 	}
 	if (n > 1)
@@ -177,6 +179,7 @@ static void place_demand(struct step *s, struct demand *d, uint64_t size)
 		.held = s->held,
 		.rebalance = s->policy->rebalance,
 		.others = v->others,
+		.predecessor_nodes = s->predecessor_nodes,
 	};
 	struct place_result result = placement_choose(&ask, v->peers, v->n_peers, s->mem);
 

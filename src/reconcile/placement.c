@@ -202,6 +202,12 @@ static enum grade grade_of(const struct place_ask *ask, const struct place_peer 
 	return held.hold == HOLD_COMING ? GRADE_COMING : GRADE_PINNED;
 }
 
+static bool may_have_blocks(const struct place_ask *ask, const struct place_peer *peer,
+			    enum place_hold hold)
+{
+	return hold == HOLD_LEFT || slice_list_has(ask->predecessor_nodes, peer->peer_id);
+}
+
 static struct candidate candidate(const struct place_ask *ask, const struct place_peer *peer,
 				  size_t at, struct place_held held)
 {
@@ -213,7 +219,7 @@ static struct candidate candidate(const struct place_ask *ask, const struct plac
 		/* A rebalance comes out the same whatever is on its way. */
 		.roomy = ask->rebalance || held.hold == HOLD_MOVED || is_roomy(ask, peer),
 		.shared = held.shared,
-		.left = held.hold == HOLD_LEFT && !ask->rebalance,
+		.left = may_have_blocks(ask, peer, held.hold) && !ask->rebalance,
 		.score = place_score(ask->seed, peer->peer_no),
 	};
 }
@@ -258,6 +264,7 @@ static bool may_be_beaten(const struct place_ask *ask, const struct candidate *p
 		return false;
 	other = candidate(ask, &first, 0, (struct place_held){ HOLD_NONE });
 	other.wished = ask->wished.n > 0;
+	other.left = ask->predecessor_nodes.n > 0 && !ask->rebalance;
 	other.crowd = least_crowd(picks, i, ask->others.n_zones);
 	other.score = ask->others.score;
 	return better(&other, &picks[i]);

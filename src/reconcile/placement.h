@@ -14,7 +14,7 @@
  *	3. the zone that holds fewer of the copies picked so far (anti-affinity)
  *	4. a peer that has room yet when all copies on their way are there
  *	5. a peer that another request for the CID has picked (fewer copies in all)
- *	6. a peer where the blocks of an earlier copy probably still lie
+ *	6. a peer that probably has blocks already, of an earlier copy or of the previous version
  *	7. the better score
  *
  * A peer that would not be picked may be left out without changing the others:
@@ -129,6 +129,7 @@ struct place_ask {
 	const struct place_held *held; /* one for each peer, in their order; NULL = nothing */
 	bool rebalance;                /* holders that qualify rank as if they held nothing */
 	struct place_others others;
+	struct slice_list predecessor_nodes; /* peer ids; the same for all requests of a CID */
 };
 
 struct place_result {

@@ -44,7 +44,8 @@ struct step {
 
 	struct demand *demands; /* different ones, in an order that ids do not matter for */
 	size_t n_demands;
-	uint8_t mode; /* enum pin_mode */
+	struct slice_list predecessor_nodes; /* of one request, whatever their order */
+	uint8_t mode;                        /* enum pin_mode */
 	int32_t priority;
 	int64_t retry_at; /* the newest that has come */
 	int64_t asked_at; /* when the newest request was made, as far as that has come */

@@ -67,6 +67,7 @@ static const struct column pins_by_cid[] = {
 	VALUE(21, "peer_tags", LIST, struct fact_row, fact.peer_tags),
 	VALUE(22, "heir_cid", BYTES, struct fact_row, fact.heir_cid),
 	VALUE(23, "stamps", BYTES, struct fact_row, fact.stamps),
+	VALUE(24, "predecessor_nodes", LIST, struct fact_row, fact.predecessor_nodes),
 };
 
 static const struct column placements_by_cid[] = {

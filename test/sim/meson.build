@@ -53,6 +53,8 @@ test('sim charges a direct pin of a raw block on a draining node', pinfold_sim, 
   suite: ['sim', 'more'], timeout: 300)
 test('sim resumes a fetch whose full node has restarted', pinfold_sim, args: ['--seed', '1897'], suite: ['sim', 'more'],
   timeout: 300)
+test('sim shares the copies of a replacement with another pin', pinfold_sim, args: ['--seed', '2790'],
+  suite: ['sim', 'more'], timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',
   timeout: 0, is_parallel: false)
 # 100,000 seeds on two cores.

@@ -161,6 +161,7 @@ static void create(struct folding *f, struct pin_item *item, const struct reques
 	made.cid_base = (uint8_t)item->ask.cid_base;
 	made.origins = item->ask.origins;
 	made.allocations = item->ask.allocations;
+	made.predecessor_nodes = item->ask.predecessor_nodes;
 	made.pin_proto = item->ask.pin_proto;
 	made.replaces = item->ask.replaces;
 	if (item->ask.read_first)

@@ -172,7 +172,7 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 	if (!predecessor_prefer_nodes(pins->options.store, v.entries->row, &v.entries->item.ask,
 				      mem, err))
 		return false;
-	out->allocations = v.entries->item.ask.allocations;
+	out->predecessor_nodes = v.entries->item.ask.predecessor_nodes;
 	request.ask = &v.entries->item.ask;
 	request.asked_at = v.now_us;
 	return gate_settings(&v.gate, &request, &out->settings, err) &&

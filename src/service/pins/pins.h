@@ -216,9 +216,9 @@ bool pins_retry(struct pins *pins, const struct pins_call *call, const struct pi
 		struct err *err) MUST_CHECK;
 
 struct pins_prospect {
-	struct pin_settings settings;  /* of the pin, with the owner's defaults */
-	struct slice_list allocations; /* the peers that the pin will prefer */
-	uint64_t bytes_left;           /* in the owner's quota; UINT64_MAX: it has none */
+	struct pin_settings settings; /* of the pin, with the owner's defaults */
+	struct slice_list predecessor_nodes;
+	uint64_t bytes_left; /* in the owner's quota; UINT64_MAX: it has none */
 };
 
 /* Checks a create whose CID is not known yet, or a replace if `replaced` is not NULL, and changes

@@ -8,7 +8,7 @@ static size_t peers_of(const struct owner_pin *old, const struct cid_view *view,
 
 	for (size_t i = 0; i < view->n_copies; i++)
 		is_held |= copy_counts_for(&view->copies[i], old->mode);
-	for (size_t i = 0; i < view->n_copies && n < PIN_REPLICAS_MAX - 1; i++) {
+	for (size_t i = 0; i < view->n_copies && n < PIN_REPLICAS_MAX; i++) {
 		const struct copy *copy = &view->copies[i];
 
 		if (copy->desired &&
@@ -27,7 +27,7 @@ bool predecessor_prefer_nodes(struct store *store, const struct owner_pin *old, 
 	uint32_t *numbers;
 	size_t n;
 
-	if (!old || ask->allocations.n > 0 || slice_eq(ask->cid, old->cid))
+	if (!old || slice_eq(ask->cid, old->cid))
 		return true;
 	if (old->rf_max == REPLICAS_EVERYWHERE)
 		return true;
@@ -39,14 +39,16 @@ bool predecessor_prefer_nodes(struct store *store, const struct owner_pin *old, 
 		if (!store_creation(store, old, mem, &creation, err))
 			return false;
 		if (creation)
-			ask->allocations = creation->allocations;
+			ask->predecessor_nodes = creation->predecessor_nodes.n > 0
+							 ? creation->predecessor_nodes
+							 : creation->allocations;
 		return true;
 	}
 	if (!store_some_peers(store, numbers, n, mem, &peers, &n, err))
 		return false;
-	ask->allocations =
+	ask->predecessor_nodes =
 		(struct slice_list){ .at = arena_new_array(mem, struct slice, n), .n = n };
 	for (size_t i = 0; i < n; i++)
-		ask->allocations.at[i] = peers[i].peer_id;
+		ask->predecessor_nodes.at[i] = peers[i].peer_id;
 	return true;
 }

@@ -31,7 +31,7 @@ static void other_tables_have_another_version(void **state UNUSED)
 		}
 	}
 	assert_int_equal(tables_newest, 8);
-	assert_int_equal(cql_token(buf_slice(&all)), 0xa06b70a04962dd10);
+	assert_int_equal(cql_token(buf_slice(&all)), 0x4138a47632bf2d23);
 }
 
 int main(void)

@@ -100,6 +100,43 @@ static void each_version_goes_to_the_nodes_of_its_predecessor(void **state UNUSE
 	assert_int_equal(status(r, id), STATUS_PINNED);
 }
 
+static void set_zones(struct roles *r, bool (*is_west)(struct roles *r, uint32_t peer))
+{
+	for (uint32_t peer = 1; peer <= 3; peer++) {
+		const struct peer_row wish = { .peer_no = peer,
+					       .wish_version = (uint64_t)r->now + 1000,
+					       .zone = slice_str(is_west(r, peer) ? "west"
+										  : "east"),
+					       .wish = PEER_ACTIVE };
+		struct err err;
+
+		assert_true(store_peer_wish(r->store, &wish, &err));
+	}
+}
+
+static bool had_first_version(struct roles *r, uint32_t peer)
+{
+	return roles_copy(r, 0, peer).gen > 0;
+}
+
+static void the_spread_over_zones_outranks_the_predecessor(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 3 });
+	const struct pin_ask two = { .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 };
+	const struct ulid id = roles_pin(r, "ada", 0, &two);
+	unsigned west = 0, east = 0;
+
+	roles_run(r, US_PER_S);
+	set_zones(r, had_first_version);
+	roles_run(r, 5 * US_PER_S);
+	roles_replace(r, "ada", id, 1, &two);
+	roles_run(r, US_PER_S);
+	for (uint32_t peer = 1; peer <= 3; peer++)
+		*(had_first_version(r, peer) ? &west : &east) += roles_copy(r, 1, peer).desired;
+	assert_int_equal(west, 1);
+	assert_int_equal(east, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -108,6 +145,7 @@ int main(void)
 		cmocka_unit_test(fetches_that_have_begun_wait_for_their_node),
 		cmocka_unit_test(nothing_leaves_a_paused_node),
 		cmocka_unit_test(each_version_goes_to_the_nodes_of_its_predecessor),
+		cmocka_unit_test(the_spread_over_zones_outranks_the_predecessor),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
