@@ -54,6 +54,7 @@ role = declare_dependency(
     'worker/task.c',
     'worker/turn.c',
     'worker/unfinished.c',
+    'worker/unpin.c',
     'worker/uploaded.c',
     'worker/verify.c',
     'worker/watch.c',

@@ -1,9 +1,10 @@
 /* carry.c -- carrying out assignments: one function a step of a task. */
+#include "role/worker/carry.h"
+
 #include "base/alloc.h"
 #include "base/log.h"
 #include "model/lost_found.h"
 #include "planning/wanted.h"
-#include "role/worker/node.h"
 #include "role/worker/pin_name.h"
 
 #define TROUBLES_MAX 3 /* calls in a row that break off: it is the CID, not the node */
@@ -78,7 +79,7 @@ bool node_start(struct node *node, struct task *t, enum task_step step, struct k
 	return true;
 }
 
-static bool probe(struct node *node, struct task *t, enum kubo_type type, struct err *err)
+bool task_probe(struct node *node, struct task *t, enum kubo_type type, struct err *err)
 {
 	t->probed = type;
 	return node_start(node, t, TASK_PROBING,
@@ -89,16 +90,15 @@ static bool probe(struct node *node, struct task *t, enum kubo_type type, struct
  * pin serves a direct wish as well, and is what nearly all are: it is looked for first. */
 bool node_begin(struct node *node, struct task *t, struct err *err)
 {
-	return probe(node, t, KUBO_RECURSIVE, err);
+	return task_probe(node, t, KUBO_RECURSIVE, err);
 }
 
-static bool ours(const struct node *node, const struct kubo_pin *pin)
+bool node_owns_pin(const struct node *node, const struct kubo_pin *pin)
 {
 	return pin_name_is_ours(node->worker->pin_name, pin->name);
 }
 
-/* Remembers the user's direct pin that our pin hides, or is about to; NULL: none. */
-static void hide(struct task *t, const char *name)
+void task_hide_pin(struct task *t, const char *name)
 {
 	char *hidden = name ? xstrdup(name) : NULL;
 
@@ -181,8 +181,7 @@ enum size_state {
 	SIZE_ESTIMATE, /* not charged */
 };
 
-/* What the pin protects that the task's last probe has found. */
-static enum copy_holding probed_holding(const struct task *t)
+enum copy_holding task_probed_holding(const struct task *t)
 {
 	if (t->probed == KUBO_RECURSIVE)
 		return HOLDS_DAG;
@@ -194,7 +193,7 @@ static enum copy_holding probed_holding(const struct task *t)
 static enum copy_holding final_holding(const struct task *t)
 {
 	if (t->copy.mode == PIN_DIRECT && t->has_pin)
-		return probed_holding(t);
+		return task_probed_holding(t);
 	return holding_of_mode(t->copy.mode);
 }
 
@@ -238,7 +237,7 @@ static bool finish(struct node *node, struct task *t, enum copy_state state, enu
 	return true;
 }
 
-static bool settled(struct node *node, struct task *t, enum copy_state state, struct err *err)
+bool task_settle(struct node *node, struct task *t, enum copy_state state, struct err *err)
 {
 	return finish(node, t, state, SIZE_EXACT, err);
 }
@@ -361,7 +360,7 @@ static bool is_upload(struct node *node, const struct task *t)
 /* It is there already. */
 static bool found(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
-	t->copy.adopted = !ours(node, &done->pin);
+	t->copy.adopted = !node_owns_pin(node, &done->pin);
 	t->uploaded = is_upload(node, t);
 	if (!t->copy.adopted && done->pin.type == KUBO_RECURSIVE && narrow_is_due(t))
 		return narrow_begin(node, t, &done->pin, err);
@@ -370,7 +369,7 @@ static bool found(struct node *node, struct task *t, const struct kubo_done *don
 	if (repair_is_due(node, t))
 		return repair_begin(node, t, err);
 	if (t->copy.mode != PIN_DIRECT && known_size_find(node->worker, &t->cid, &t->copy.size))
-		return settled(node, t, COPY_PINNED, err);
+		return task_settle(node, t, COPY_PINNED, err);
 	if (!size_fits_mode(t) || t->copy.mode == PIN_DIRECT)
 		return size(node, t, err);
 	return finish(node, t, COPY_PINNED, SIZE_STALE, err);
@@ -400,7 +399,7 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 	const char *denied;
 	bool theirs;
 
-	if (t->doubts_mode && (done->outcome != KUBO_OK || !ours(node, &done->pin))) {
+	if (t->doubts_mode && (done->outcome != KUBO_OK || !node_owns_pin(node, &done->pin))) {
 		node_forget(node, t);
 		return true;
 	}
@@ -413,10 +412,11 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 		return node_fail_call(node, t, done, err);
 	/* A recursive pin replaces a direct one, which may be the user's own. */
 	if (t->probed == KUBO_RECURSIVE && !direct_pins_exclude(node, t))
-		return probe(node, t, KUBO_DIRECT, err);
-	theirs = done->outcome == KUBO_OK && !ours(node, &done->pin);
+		return task_probe(node, t, KUBO_DIRECT, err);
+	theirs = done->outcome == KUBO_OK && !node_owns_pin(node, &done->pin);
 	if (theirs || !t->owed)
-		hide(t, theirs && !node->worker->policy.take_adopted ? done->pin.name : NULL);
+		task_hide_pin(t,
+			      theirs && !node->worker->policy.take_adopted ? done->pin.name : NULL);
 	t->copy.adopted = false;
 	widen_probed(t);
 	if (t->was_pinned) {
@@ -434,96 +434,6 @@ static bool after_probe_to_pin(struct node *node, struct task *t, const struct k
 	if (t->to_judge)
 		return allowed(node, t, err);
 	return widen_check_is_due(t) ? widen_check(node, t, err) : fetch(node, t, err);
-}
-
-/* Our pin is gone.  The user's own that it hid, if any, comes back. */
-static bool removed(struct node *node, struct task *t, struct err *err)
-{
-	if (!t->owed)
-		return settled(node, t, COPY_UNPINNED, err);
-	return node_start(node, t, TASK_RESTORING,
-			  (struct kubo_op){ .kind = KUBO_PIN_ADD,
-					    .type = KUBO_DIRECT,
-					    .name = t->hidden,
-					    .stall_us = node->worker->policy.stall_us },
-			  err);
-}
-
-/* Kubo has it just now: only what is there is looked at a last time, and refusing to remove it
- * tells what Kubo told. */
-void node_ask_to_remove(struct node *node, struct task *t, const struct kubo_pin *pin)
-{
-	struct arena *mem = node->worker->mem;
-
-	if (ours(node, pin))
-		hide(t, pin_name_hidden(node->worker->pin_name, pin->name));
-	node->leaving = arena_grow(mem, node->leaving, node->n_leaving, &node->leaving_cap,
-				   sizeof(*node->leaving));
-	node->leaving[node->n_leaving++] = t->cid;
-}
-
-static bool has_only_root(const struct task *t)
-{
-	return t->probed == KUBO_DIRECT && t->copy.mode != PIN_DIRECT &&
-	       cid_codec(&t->cid) != CODEC_RAW;
-}
-
-static bool size_is_of_other_mode(const struct task *t)
-{
-	if (copy_stated_holding(&t->copy) == HOLDS_ROOT)
-		return probed_holding(t) == HOLDS_DAG;
-	return has_only_root(t);
-}
-
-static bool remove_pin(struct node *node, struct task *t, bool wanted, struct err *err)
-{
-	if (wanted) { /* said, so that a planner looks again (R9) */
-		if (has_only_root(t) && !copy_is_damaged(&t->copy))
-			task_set_error(t, SLICE_LIT(ONLY_ROOT_TEXT));
-		else if (slice_starts_with(t->copy.error, ONLY_ROOT_TEXT))
-			task_set_error(t, (struct slice){ 0 });
-		if (size_is_of_other_mode(t))
-			t->copy.size = 0;
-		copy_set_holding(&t->copy, probed_holding(t));
-		if (!node_report(node, t, COPY_PINNED, err))
-			return false;
-		measure_survivor(node, &t->cid, &t->copy);
-		node_forget(node, t);
-		return true;
-	}
-	measure_drop(node, cid_slice(&t->cid));
-	/* From now on, for whatever comes before the answer. */
-	t->owed = t->hidden != NULL;
-	return node_start(node, t, TASK_REMOVING, (struct kubo_op){ .kind = KUBO_PIN_RM }, err);
-}
-
-static bool after_probe_to_unpin(struct node *node, struct task *t, const struct kubo_done *done,
-				 struct err *err)
-{
-	bool there = done->outcome == KUBO_OK;
-	bool owned = there && (ours(node, &done->pin) || node->worker->policy.take_adopted);
-
-	if (there && !owned &&
-	    !cluster_owns_pin(node->worker->options.cluster, cid_slice(&t->cid),
-			      slice_str(node->peer_id), slice_str(done->pin.name), &owned, err))
-		return false;
-	if (there && !owned) {
-		t->copy.adopted = true;
-		return settled(node, t, COPY_UNPINNED, err);
-	}
-	/* pin/rm would take a direct pin too: whose is it? */
-	if (done->outcome == KUBO_NOT_PINNED && t->probed == KUBO_RECURSIVE)
-		return probe(node, t, KUBO_DIRECT, err);
-	/* This cancels a fetch, which may still end.  With the size of an earlier pin, the inventory check
-	 * would take that for a new pin. */
-	if (done->outcome == KUBO_NOT_PINNED && t->copy.state == COPY_PINNING)
-		t->copy.size = 0;
-	if (done->outcome == KUBO_NOT_PINNED) /* what a user pins now is not ours to remove */
-		return removed(node, t, err);
-	if (!there)
-		return node_fail_call(node, t, done, err);
-	node_ask_to_remove(node, t, &done->pin);
-	return true;
 }
 
 /* A limit has stopped it, it is to be judged, or its slot was needed. */
@@ -561,7 +471,7 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 		return node_begin(node, t, err);
 	if (done->outcome == KUBO_OK && done->progress.bytes > 0) {
 		t->copy.size = done->progress.bytes;
-		return settled(node, t, COPY_PINNED, err);
+		return task_settle(node, t, COPY_PINNED, err);
 	}
 	if (done->outcome == KUBO_ALREADY_PINNED && repair_is_due(node, t))
 		return node_begin(node, t, err);
@@ -604,24 +514,6 @@ static bool after_count(struct node *node, struct task *t, const struct kubo_don
 		return limits_fail(node, t, err);
 	return node_fail(node, t, FAILURE_NO_SPACE,
 			 (const char *)arena_copy(node->worker->mem, t->copy.error).ptr, err);
-}
-
-static bool after_removal(struct node *node, struct task *t, const struct kubo_done *done,
-			  struct err *err)
-{
-	if (done->outcome != KUBO_OK && done->outcome != KUBO_NOT_PINNED)
-		return node_fail_call(node, t, done, err);
-	if (done->outcome == KUBO_OK)
-		space_add_removed(node, t);
-	return removed(node, t, err);
-}
-
-static bool after_restoring(struct node *node, struct task *t, const struct kubo_done *done,
-			    struct err *err)
-{
-	if (done->outcome == KUBO_OK || done->outcome == KUBO_ALREADY_PINNED)
-		return settled(node, t, COPY_UNPINNED, err);
-	return node_fail_call(node, t, done, err); /* comes back here */
 }
 
 static void give_back(struct node *node, struct task *t)
@@ -696,15 +588,15 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 	switch (step) {
 	case TASK_PROBING:
 		return t->copy.desired ? after_probe_to_pin(node, t, done, err)
-				       : after_probe_to_unpin(node, t, done, err);
+				       : unpin_probed(node, t, done, err);
 	case TASK_FETCHING:
 		return after_fetch(node, t, done, err);
 	case TASK_SIZING:
 		return after_sizing(node, t, done, err);
 	case TASK_REMOVING:
-		return after_removal(node, t, done, err);
+		return unpin_removed(node, t, done, err);
 	case TASK_RESTORING:
-		return after_restoring(node, t, done, err);
+		return unpin_restored(node, t, done, err);
 	case TASK_REPAIRING:
 		return repair_done(node, t, done, err);
 	case TASK_ANCHORING:
@@ -725,7 +617,7 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 
 /* A row of the CID that cannot be read is no fault of the node: its try has failed, and the next
  * one waits as after any other failure. */
-static bool put_off(struct node *node, struct task *t, struct err *err)
+bool task_defer(struct node *node, struct task *t, struct err *err)
 {
 	struct err why;
 
@@ -741,95 +633,5 @@ static bool put_off(struct node *node, struct task *t, struct err *err)
 
 bool node_done(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
-	return go_on(node, t, done, err) || put_off(node, t, err);
-}
-
-/* ---- the last look before removals ---------------------------------------------------------- */
-
-/* NULL: its order has changed since. */
-static struct task *leaving(const struct node *node, const struct cid *cid)
-{
-	struct task *t = journal_find(&node->journal, cid_slice(cid));
-
-	return t && t->turn.place == TURN_RUNNING && !t->op && t->step != TASK_CONFIRMING ? t
-											  : NULL;
-}
-
-/* A removal asks for confirmations once in a turn.  If they do not suffice, the copy is reported
- * as still pinned, and a planner orders the removal again later. */
-static bool follow_verdict(struct node *node, struct task *t, const struct unpin_check *check,
-			   struct err *err)
-{
-	struct witness sole;
-
-	if (check->narrows)
-		return narrow_decided(node, t, check->verdict == UNPIN_REMOVE, err);
-	if (check->verdict == UNPIN_CONFIRM && !t->confirmation)
-		return confirm_begin(node, t, check->witnesses, check->n_witnesses, err);
-	if (check->verdict == UNPIN_REMOVE && confirm_lacks_read(t, check, &sole)) {
-		confirm_drop(t);
-		return confirm_begin(node, t, &sole, 1, err);
-	}
-	return remove_pin(node, t, check->verdict != UNPIN_REMOVE || confirm_expired(node, t), err);
-}
-
-static bool look_last(struct node *node, const struct cid *cids, size_t n, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct unpin_check *checks = arena_new_array(mem, struct unpin_check, n);
-
-	for (size_t i = 0; i < n; i++) {
-		struct task *t = leaving(node, &cids[i]);
-
-		if (t)
-			confirm_drop_unfinished(node, t);
-		checks[i] = (struct unpin_check){ .cid = cid_slice(&cids[i]) };
-		if (t && t->copy.desired)
-			checks[i].narrows = t->copy.gen;
-		else if (t)
-			checks[i].n_confirmed = confirm_results(t, &checks[i].confirmed);
-	}
-	if (!cluster_check_unpins(node->worker->options.cluster, node->peer_no, checks, n, mem,
-				  err))
-		return false; /* no answer means no unpin */
-	for (size_t i = 0; i < n; i++) {
-		struct task *t = leaving(node, &cids[i]);
-
-		if (t && !follow_verdict(node, t, &checks[i], err))
-			return false;
-	}
-	return true;
-}
-
-/* One of them has rows that cannot be read: that holds no other up. */
-static bool look_at_each(struct node *node, const struct cid *cids, size_t n, struct err *err)
-{
-	for (size_t i = 0; i < n; i++) {
-		struct task *t = leaving(node, &cids[i]);
-
-		if (t && !look_last(node, &cids[i], 1, err) && !put_off(node, t, err))
-			return false;
-	}
-	return true;
-}
-
-bool node_look_last(struct node *node, struct err *err)
-{
-	const struct cid *cids = node->leaving;
-	size_t n = node->n_leaving;
-	bool ok;
-
-	node->leaving = NULL;
-	node->n_leaving = node->leaving_cap = 0;
-	if (n == 0)
-		return true;
-	ok = look_last(node, cids, n, err) ||
-	     (row_at_fault(err) && look_at_each(node, cids, n, err));
-	for (size_t i = 0; i < n; i++) {
-		struct task *t = leaving(node, &cids[i]);
-
-		if (t)
-			node_put_back(node, t);
-	}
-	return ok;
+	return go_on(node, t, done, err) || task_defer(node, t, err);
 }

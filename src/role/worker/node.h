@@ -368,7 +368,7 @@ void node_dial_origins(struct node *node, const struct task *task);
 /* A resolver_fn: an address of an origin was found; `ctx` is the worker. */
 void worker_dial_found(void *ctx, unsigned index, const struct multiaddr *addr);
 
-/* ---- carry.c: tasks whose turn it is ---------------------------------------------- */
+/* ---- carry.c and unpin.c: tasks whose turn it is ---------------------------------- */
 
 /* The first call of a task. */
 bool node_begin(struct node *node, struct task *task, struct err *err) MUST_CHECK;
