@@ -10,6 +10,7 @@ role = declare_dependency(
     'coordinator/peer_cache.c',
     'planner/planner.c',
     'reconciler/bucket_events.c',
+    'reconciler/known_peer.c',
     'reconciler/prefix_counts.c',
     'reconciler/recount.c',
     'reconciler/reconciler.c',
@@ -63,7 +64,8 @@ role = declare_dependency(
     include_directories: inc, dependencies: role_needs),
   include_directories: inc, dependencies: role_needs)
 
-foreach t : ['coordinator/cluster', 'reconciler/recount', 'reconciler/shared_orders', 'reconciler/spread', 'reconciler/sweep_orders']
+foreach t : ['coordinator/cluster', 'reconciler/known_peer',
+  'reconciler/recount', 'reconciler/shared_orders', 'reconciler/spread', 'reconciler/sweep_orders']
   test('role/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [role, store_mem, cmocka]), suite: 'unit')
 endforeach

@@ -7,7 +7,7 @@
 #include "base/log.h"
 #include "planning/batch.h"
 #include "planning/wanted.h"
-#include "reconcile/reserve.h"
+#include "role/reconciler/known_peer.h"
 #include "role/reconciler/replacer.h"
 #include "role/reconciler/shared_orders.h"
 #include "role/reconciler/walk.h"
@@ -20,17 +20,6 @@
 
 #define PUT_OFF_LOOK_US (10 * US_PER_MS)
 #define PART            100 /* CIDs of a step that are looked at together */
-
-struct known_peer {
-	uint32_t peer_no;
-	enum peer_health health;
-	enum place_wish wish;
-	bool unsure; /* it was dead before this process looked */
-	bool full, allow_fewer;
-	bool avoided;         /* place_is_avoided() */
-	int64_t walk_open_at; /* mono; 0: no second walk over its open copies is due */
-	uint32_t place;       /* a hash of its zone and tags */
-};
 
 struct reconciler {
 	struct reconciler_options options;
@@ -271,63 +260,6 @@ static bool write_deferred(struct reconciler *r, struct err *err)
 
 /* ---- peers -------------------------------------------------------------------- */
 
-/* Changes that can move a copy: to or from DEAD, and any wish. */
-static bool matters(const struct known_peer *before, const struct known_peer *now)
-{
-	return (before->health == HEALTH_DEAD) != (now->health == HEALTH_DEAD) ||
-	       before->wish != now->wish || before->allow_fewer != now->allow_fewer;
-}
-
-#define FULL_BELOW 1  /* copies of the usual size that a peer has room for */
-#define ROOM_FROM  16 /* of one that was full: it is not to be told of each time one goes */
-
-static bool is_full(const struct reconciler *r, const struct place_peer *peer, bool was_full)
-{
-	return reserve_is_full(peer, r->options.replan.policy->reconcile.keep_free_bytes,
-			       was_full ? ROOM_FROM : FULL_BELOW);
-}
-
-static uint32_t hash(uint32_t h, struct slice text)
-{
-	for (size_t i = 0; i < text.len; i++)
-		h = (h ^ text.ptr[i]) * 16777619U;
-	return (h ^ ',') * 16777619U;
-}
-
-static uint32_t place_of(const struct place_peer *peer)
-{
-	uint32_t h = hash(2166136261U, peer->zone); /* FNV-1a */
-
-	for (size_t i = 0; i < peer->tags.n; i++)
-		h = hash(h, peer->tags.at[i]);
-	return h;
-}
-
-static struct known_peer know(const struct reconciler *r, const struct known_peer *before,
-			      const struct place_peer *peer, bool unsure)
-{
-	return (struct known_peer){ .peer_no = peer->peer_no,
-				    .health = peer->health,
-				    .wish = peer->wish,
-				    .unsure = unsure,
-				    .full = is_full(r, peer, before && before->full),
-				    .allow_fewer = peer->allow_fewer,
-				    .avoided = place_is_avoided(peer),
-				    .place = place_of(peer) };
-}
-
-/* It was passed over for so long that nobody waits for it any more, or is in another zone or
- * has other tags now: what is wanted everywhere, or had too few peers, is found by looking at
- * everything. */
-static bool is_back(const struct known_peer *before, const struct known_peer *now)
-{
-	bool was_gone = before->health == HEALTH_DEAD || before->unsure;
-
-	return (was_gone && now->health == HEALTH_UP) || (before->full && !now->full) ||
-	       (before->wish != PLACE_ACTIVE && now->wish == PLACE_ACTIVE) ||
-	       before->place != now->place;
-}
-
 /* What the running sweep looks at from now on it looks at with that peer: only what it has looked
  * at before is to be swept again. */
 static void sweep_again(struct reconciler *r)
@@ -349,7 +281,7 @@ static bool needs_no_sweep(struct reconciler *r, const struct known_peer *before
 	bool used;
 
 	alive.health = HEALTH_UP;
-	return !is_back(&alive, now) && r->has_seen_all && r->options.unplaced &&
+	return !known_peer_is_back(&alive, now) && r->has_seen_all && r->options.unplaced &&
 	       unplaced_read(r->options.unplaced, 0, r->mem).complete &&
 	       everywhere_is_used(r->options.replan.store, &used, &err) && !used;
 }
@@ -359,9 +291,10 @@ static bool note_peer(struct reconciler *r, const struct known_peer *before,
 		      const struct known_peer *now, bool first)
 {
 	/* A new peer may be what pins "everywhere" and unfilled ones wait for. */
-	bool sweep = before ? is_back(before, now) && !needs_no_sweep(r, before, now) : !first;
+	bool sweep = before ? known_peer_is_back(before, now) && !needs_no_sweep(r, before, now)
+			    : !first;
 	/* The others may have changed while nobody ran. */
-	bool walk = before ? matters(before, now)
+	bool walk = before ? known_peer_moves_copies(before, now)
 			   : first && (now->health == HEALTH_DEAD || now->wish != PLACE_ACTIVE);
 
 	r->thorough_next |= before && before->place != now->place; /* statuses depend on it */
@@ -374,25 +307,6 @@ static bool note_peer(struct reconciler *r, const struct known_peer *before,
 	if (sweep)
 		sweep_again(r);
 	return sweep || walk;
-}
-
-/* Moves the copies that have not begun off a node that does not answer.  A second walk finds those that planners
- * have assigned before they knew. */
-static void avoid_peer(struct reconciler *r, const struct known_peer *before,
-		       struct known_peer *now)
-{
-	const int64_t mono = clock_mono_us(r->options.replan.clock);
-
-	if (!now->avoided || now->health == HEALTH_DEAD || now->wish != PLACE_ACTIVE)
-		return;
-	if (!before || !before->avoided) {
-		now->walk_open_at = mono + r->options.replan.policy->peers_refresh_us;
-	} else if (before->walk_open_at == 0 || mono < before->walk_open_at) {
-		now->walk_open_at = before->walk_open_at;
-		return;
-	}
-	replanner_forget_peers(r->replanner);
-	walks_start_open(r->walks, now->peer_no, r->shards);
 }
 
 static bool look_at_peers(struct reconciler *r, struct err *err)
@@ -421,9 +335,14 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 			k++;
 		if (k < r->n_known && r->known[k].peer_no == now->peer_no)
 			before = &r->known[k];
-		known[i] = know(r, before, now, peers.unsure[i]);
+		known[i] = known_peer_of(before, now, peers.unsure[i],
+					 o->policy->reconcile.keep_free_bytes);
 		changed |= note_peer(r, before, &known[i], first);
-		avoid_peer(r, before, &known[i]);
+		if (known_peer_needs_open_walk(before, &known[i], clock_mono_us(o->clock),
+					       o->policy->peers_refresh_us)) {
+			replanner_forget_peers(r->replanner);
+			walks_start_open(r->walks, now->peer_no, r->shards);
+		}
 	}
 	xfree(r->known);
 	r->known = known;
