@@ -39,6 +39,7 @@ fuzz_targets = {
   'follow': service,
   'ipns': content,
   'scrub_state': service,
+  'job_report': service,
   'traffic_record': records,
   'node_findings': service,
   'node_probes': nodes,

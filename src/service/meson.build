@@ -58,6 +58,7 @@ service = declare_dependency(
     'everywhere.c', 'forgotten.c',
     'holds.c',
     'instance.c',
+    'job_reports.c',
     'keys.c',
     'lost_found.c',
     'node_checks.c',
@@ -94,7 +95,7 @@ service = declare_dependency(
   include_directories: inc, dependencies: service_needs)
 
 foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'forgotten', 'holds', 'instance', 'keys',
-  'node_checks', 'op_log', 'allowance', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
+  'job_reports', 'node_checks', 'op_log', 'allowance', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

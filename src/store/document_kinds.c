@@ -5,6 +5,7 @@
 #include "billing/codec.h"
 #include "billing/price_history.h"
 #include "records/follow_record.h"
+#include "records/job_record.h"
 #include "records/open_invoice_record.h"
 #include "records/scrub_record.h"
 #include "records/traffic_record.h"
@@ -431,6 +432,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.scope = "`all`",
 		.key = "peer number",
 		.fields = node_checks_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_FAILING_JOBS] = {
+		.name = "failing_jobs",
+		.purpose = "The jobs of a process that keep failing. The document expires five minutes after that process has crashed.",
+		.scope = "`all`",
+		.key = "a random id",
+		.fields = job_failures_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,

@@ -26,6 +26,7 @@ struct store {
 	struct store_options options;
 	uint8_t cluster_key[SIPHASH_KEY_LEN];
 	char id[27];
+	struct jobs *jobs;
 	struct created *created;
 	struct memos *memos; /* the back end's if it has any; NULL: nothing is remembered */
 	bool remembers;      /* it adds to them */
@@ -220,3 +221,6 @@ bool views_mend_loose(struct store *store, const struct view_wanted *seen, size_
 /* The same for what is stored of distinct CIDs, whoever else writes; writes unless `dry_run`. */
 bool cids_mend(struct store *store, const struct slice *cids, size_t n, bool dry_run,
 	       struct mended *mended, struct err *err) MUST_CHECK;
+
+/* Reports that a read has skipped damaged rows.  No later read shows that they are whole, so this lasts a day. */
+void store_note_skipped(struct store *store, enum table table, const struct err *why);

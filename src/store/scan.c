@@ -471,6 +471,7 @@ static bool scan_readable(struct store *store, struct readable_scan *scan, uint3
 		log_error("skipping an unreadable range of CIDs (hash buckets %" PRIu32
 			  " to %" PRIu32 "): %s",
 			  bad, end, why.text);
+		store_note_skipped(store, TABLE_PINS_BY_CID, &why);
 		move_to(scan, (struct place){ end, { NULL, 0 } });
 	}
 	return true;

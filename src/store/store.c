@@ -81,6 +81,7 @@ bool store_open(struct store_backend *backend, const struct store_options *optio
 	store->options = *options;
 	store->peers_until = INT64_MIN;
 	store->memos = backend->ops->memos ? backend->ops->memos(backend) : NULL;
+	store->jobs = jobs_new(options->clock);
 	pthread_mutex_init(&store->mutex, NULL);
 	if (!read_settings(store, err))
 		return false;
@@ -105,12 +106,18 @@ void store_close(struct store *store)
 	arena_free(store->claims_mem);
 	pthread_mutex_destroy(&store->mutex);
 	store->ops->close(store->backend);
+	jobs_free(store->jobs);
 	xfree(store);
 }
 
 const char *store_id(const struct store *store)
 {
 	return store->id;
+}
+
+struct jobs *store_jobs(const struct store *store)
+{
+	return store->jobs;
 }
 
 const char *store_backend_name(const struct store *store)
@@ -170,6 +177,17 @@ bool store_together(struct store *store, const struct write_list *writes,
 
 #define TELL_US US_PER_H
 
+void store_note_skipped(struct store *store, enum table table, const struct err *why)
+{
+	const struct job_run run = { .job = JOB_STORE_READ,
+				     .subject = slice_str(table_schema(table)->name),
+				     .at_once = true,
+				     .keep_us = US_PER_DAY };
+
+	if (why->code != ERR_TOO_MUCH) /* tombstones have an item of their own */
+		jobs_fail(store->jobs, run, why->text);
+}
+
 static void tell_passed(struct store *store, enum table table, const struct err *why)
 {
 	int64_t now = clock_mono_us(store->options.clock);
@@ -180,6 +198,7 @@ static void tell_passed(struct store *store, enum table table, const struct err 
 	if (tell)
 		store->passed_told[table] = now + TELL_US;
 	pthread_mutex_unlock(&store->mutex);
+	store_note_skipped(store, table, why);
 	if (tell && why->code == ERR_TOO_MUCH)
 		log_warn("skipping an unreadable part of %s: %s", table_schema(table)->name,
 			 why->text);

@@ -29,6 +29,7 @@
 #include "base/arena.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/jobs.h"
 #include "base/rand.h"
 #include "model/cid.h"
 #include "store/lease_watch.h"
@@ -82,6 +83,9 @@ DEFINE_CLEANUP(struct store, store_close)
 
 /* 26 lower-case hex digits made once for this store; names pins in Kubo. */
 const char *store_id(const struct store *store);
+
+/* Where the jobs that work on this handle report their outcomes.  It lives as long as the handle. */
+struct jobs *store_jobs(const struct store *store);
 const char *store_backend_name(const struct store *store);
 
 /* Top 26 bits of SipHash-2-4(cluster key, multihash of the CID). */

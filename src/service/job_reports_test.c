@@ -1,0 +1,56 @@
+#include "service/job_reports.h"
+
+#include "base/buf.h"
+#include "service/store_test.h"
+
+static void keep_reason(void *text, const struct job_failures *list)
+{
+	buf_printf(text, "%s: %s", list->process, list->at[0].reason);
+}
+
+static void assert_stored(const struct job_reporter *reporter, const char *reader,
+			  const char *expected)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct err err;
+
+	assert_true(job_reports_each(&reporter->docs, reader, keep_reason, &text, &err));
+	buf_add_byte(&text, 0);
+	assert_string_equal((const char *)text.ptr, expected);
+}
+
+static void only_changes_and_renewals_are_written(void **state UNUSED)
+{
+	CLEANUP(test_store_close) struct test_store t;
+	struct job_failure failure = { .job = "job", .subject = "a", .reason = "cut \xc3" };
+	const struct job_failures list = { .at = &failure, .n = 1 };
+	struct job_reporter reporter = { .id = "writer", .process = "server" };
+	struct err err;
+
+	test_store_open(&t, NULL);
+	reporter.docs = (struct documents){ .store = t.store, .clock = &t.clock };
+	assert_true(job_reporter_update(&reporter, list, &err));
+	failure.reason = "second";
+	assert_true(job_reporter_update(&reporter, list, &err));
+	assert_stored(&reporter, "reader", "server: cut ?");
+	assert_stored(&reporter, "writer", "");
+	failure.subject = "b";
+	assert_true(job_reporter_update(&reporter, list, &err));
+	assert_stored(&reporter, "reader", "server: second");
+
+	t.now += JOB_REPORT_LIFE_US + 1;
+	assert_stored(&reporter, "reader", "");
+	assert_true(job_reporter_update(&reporter, list, &err));
+	assert_stored(&reporter, "reader", "server: second");
+	assert_true(job_reporter_update(&reporter, (struct job_failures){ 0 }, &err));
+	assert_stored(&reporter, "reader", "");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(only_changes_and_renewals_are_written),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
