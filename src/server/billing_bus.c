@@ -136,6 +136,7 @@ static bool step(void *ctx, int64_t until_us UNUSED, int64_t *due_us UNUSED, str
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct billing_bus *b = ctx;
 	eventfd_t count;
+	const struct job_run run = { .job = "billing events through NATS" };
 
 	if (!b->connection && clock_mono_us(b->options.clock) < b->connect_at) {
 		wakeup_wait(&b->retry, b->connect_at);
@@ -143,10 +144,12 @@ static bool step(void *ctx, int64_t until_us UNUSED, int64_t *due_us UNUSED, str
 	}
 	if ((b->connection || connect_and_create(b, mem, err)) && exchange(b, mem, err)) {
 		(void)eventfd_read(b->wake_fd, &count);
+		jobs_clear(b->options.jobs, run);
 		return true;
 	}
 	nats_close(TAKE(b->connection));
 	b->connect_at = clock_mono_us(b->options.clock) + RECONNECT_US;
+	jobs_fail(b->options.jobs, run, err->text);
 	return err_wrap(err, "cannot use NATS for " SUBJECT);
 }
 

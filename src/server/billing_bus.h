@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/jobs.h"
 #include "billing/invoice.h"
 #include "bus/nats/target.h"
 
@@ -19,6 +20,7 @@ struct billing_bus_options { /* what it points to outlives the bus */
 	struct clock *clock;
 	void (*wake)(void *ctx); /* NULL: this process only publishes */
 	void *ctx;
+	struct jobs *jobs;
 };
 
 struct billing_bus;

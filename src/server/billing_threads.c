@@ -231,9 +231,11 @@ bool billing_threads_start(const struct billing_threads_options *o, struct billi
 						  "mail-warnings", "webhooks",       "invoices",
 						  "usage" };
 	struct billing_threads *b = make(o);
-	const struct billing_bus_options bus = { config_nats(o->config),
-						 (unsigned)o->config->nats.replicas, o->docs.clock,
-						 o->work ? wake_task : NULL, &b->tasks[EMITTER] };
+	const struct billing_bus_options bus = {
+		config_nats(o->config), (unsigned)o->config->nats.replicas,
+		o->docs.clock,          o->work ? wake_task : NULL,
+		&b->tasks[EMITTER],     .jobs = store_jobs(o->docs.store)
+	};
 	bool ok = delay_start(b, o->config, err) && mailer_open(&b->courier, err) &&
 		  (bus.target.n_urls == 0 || billing_bus_start(&bus, &b->bus, err));
 	struct err why;
@@ -241,10 +243,11 @@ bool billing_threads_start(const struct billing_threads_options *o, struct billi
 	if (!step_notices(b, &(int64_t){ 0 }, &why)) /* the mark precedes the first change */
 		log_err(LOG_WARN, &why, "cannot prepare the queuing of pin events; retrying");
 	for (size_t i = 0; ok && i < (o->work ? TASKS : GAUGES + 1); i++)
-		ok = role_thread_start(&(struct role_thread_options){ names[i], &b->tasks[i],
-								      run_task, wake_task,
-								      .clock = o->docs.clock },
-				       &b->tasks[i].thread, err);
+		ok = role_thread_start(
+			&(struct role_thread_options){ names[i], &b->tasks[i], run_task, wake_task,
+						       .clock = o->docs.clock,
+						       .jobs = store_jobs(o->docs.store) },
+			&b->tasks[i].thread, err);
 	if (ok)
 		*out = b;
 	else

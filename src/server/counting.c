@@ -326,9 +326,11 @@ bool counting_start(struct counting *c, struct err *err)
 	static metrics_collect_fn *const collectors[] = { collect_store, collect_worker,
 							  collect_bus,   collect_copies,
 							  collect_http,  collect_members };
-	const struct role_thread_options thread = {
-		.name = "metrics", .role = c, .step = ask_store, .clock = c->clock
-	};
+	const struct role_thread_options thread = { .name = "metrics",
+						    .role = c,
+						    .step = ask_store,
+						    .clock = c->clock,
+						    .jobs = store_jobs(c->store) };
 	const struct role_thread_options sampler = {
 		.name = "slo", .role = c, .step = sample, .clock = c->clock
 	};

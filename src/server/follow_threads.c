@@ -82,9 +82,11 @@ bool follow_threads_start(struct server *s, struct follow_threads **out, struct 
 	struct follow_threads *threads = make(s);
 
 	for (struct follow_thread *t = threads->at; t < threads->at + threads->n; t++) {
-		if (!role_thread_start(&(struct role_thread_options){ "follows", t, step, wake_one,
-								      .clock = &s->clock },
-				       &t->thread, err)) {
+		if (!role_thread_start(
+			    &(struct role_thread_options){ "follows", t, step, wake_one,
+							   .clock = &s->clock,
+							   .jobs = store_jobs(s->store) },
+			    &t->thread, err)) {
 			follow_threads_free(threads);
 			return false;
 		}

@@ -35,9 +35,9 @@ static bool open_oidc(struct identity *id, struct err *err)
 	if (!config_issuers(c, id->mem, &issuers, &n, err))
 		return false;
 	if (n > 0)
-		id->oidc =
-			oidc_new(&(struct oidc_options){ issuers, n, id->fetcher, id->options.clock,
-							 c->refresh_us, c->cooldown_us });
+		id->oidc = oidc_new(&(struct oidc_options){
+			issuers, n, id->fetcher, id->options.clock, c->refresh_us, c->cooldown_us,
+			.jobs = store_jobs(id->options.store) });
 	return true;
 }
 
@@ -173,13 +173,21 @@ static int64_t earlier(int64_t a, int64_t b)
 	return a < b ? a : b;
 }
 
+/* None of these jobs is retried before its next period. */
+static bool report(struct identity *id, const char *job, bool ok, const struct err *err)
+{
+	return jobs_report(store_jobs(id->options.store),
+			   (struct job_run){ .job = job, .at_once = true }, ok, err);
+}
+
 /* Renews at each refresh, and three times within the token's lifetime. */
 static void renew_vault_token(struct identity *id, int64_t now)
 {
 	const int64_t refresh_us = id->options.config->auth.secrets_refresh_us;
 	struct err err;
 
-	if (!secrets_renew_token(id->secrets, &id->token_lifetime_us, &err)) {
+	if (!report(id, "renewal of the Vault token",
+		    secrets_renew_token(id->secrets, &id->token_lifetime_us, &err), &err)) {
 		metrics_add(id->options.metrics, METRIC_SECRETS_FAILURES, SECRETS_RENEWAL, 0, 1);
 		log_warn("%s", err.text);
 	}
@@ -198,7 +206,7 @@ static bool step_upkeep(void *ctx, int64_t until_us UNUSED, int64_t *due_us, str
 	*due_us = earlier(*due_us, id->token_at);
 	if (id->secrets && now >= id->secrets_at) {
 		id->secrets_at = now + id->options.config->auth.secrets_refresh_us;
-		if (!secrets_reload(id->secrets, err)) {
+		if (!report(id, "reload of secrets", secrets_reload(id->secrets, err), err)) {
 			metrics_add(id->options.metrics, METRIC_SECRETS_FAILURES, SECRETS_RELOAD, 0,
 				    1);
 			return false;
@@ -206,7 +214,7 @@ static bool step_upkeep(void *ctx, int64_t until_us UNUSED, int64_t *due_us, str
 	}
 	if (now >= id->cleanup_at) {
 		id->cleanup_at = now + CLEANUP_US;
-		if (!clean_up(id, err))
+		if (!report(id, "deletion of old records", clean_up(id, err), err))
 			return false;
 	}
 	*due_us =
@@ -221,9 +229,11 @@ static bool step_audit(void *ctx, int64_t until_us UNUSED, int64_t *due_us, stru
 
 static bool start_threads(struct identity *id, struct err *err)
 {
-	const struct role_thread_options audit = {
-		.name = "audit", .role = id, .step = step_audit, .clock = id->options.clock
-	};
+	const struct role_thread_options audit = { .name = "audit",
+						   .role = id,
+						   .step = step_audit,
+						   .clock = id->options.clock,
+						   .jobs = store_jobs(id->options.store) };
 	const struct role_thread_options upkeep = {
 		.name = "auth", .role = id, .step = step_upkeep, .clock = id->options.clock
 	};

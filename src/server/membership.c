@@ -93,7 +93,8 @@ static void await_greetings(struct server *s)
 
 bool membership_start(struct server *s, struct err *err)
 {
-	const struct role_thread_options thread = { "members", s, step, .clock = &s->clock };
+	const struct role_thread_options thread = { "members", s, step, .clock = &s->clock,
+						    .jobs = store_jobs(s->store) };
 	int64_t due_us;
 
 	s->members = roster_new(&(struct roster_options){

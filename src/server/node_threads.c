@@ -32,7 +32,9 @@ static bool relay(void *role, int64_t until_us UNUSED, int64_t *due_us, struct e
 
 static bool start_relay(struct server *s, struct node_threads *t, struct err *err)
 {
-	struct role_thread_options thread = { .name = "relay", .step = relay, .clock = &s->clock };
+	struct role_thread_options thread = {
+		.name = "relay", .step = relay, .clock = &s->clock, .jobs = store_jobs(s->store)
+	};
 
 	t->relay = copy_relay_new(
 		&(struct relay_options){ .nodes = s->nodes,

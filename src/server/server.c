@@ -269,7 +269,8 @@ static bool start_thread(struct server *s, const char *name, void *role,
 								.knock = knock,
 								.must_wait = must_wait,
 								.must_wait_ctx = s,
-								.clock = &s->clock },
+								.clock = &s->clock,
+								.jobs = store_jobs(s->store) },
 				 out, err);
 }
 

@@ -128,9 +128,11 @@ bool timekeeper_start(const struct timekeeper_options *options, struct timekeepe
 			       : INT64_MAX;
 	metrics_collect(options->metrics, collect, k);
 	return step(k, 0, &due_us, err) &&
-	       role_thread_start(&(struct role_thread_options){ "timekeeper", k, step,
-								.clock = options->docs.clock },
-				 &k->thread, err);
+	       role_thread_start(
+		       &(struct role_thread_options){ "timekeeper", k, step,
+						      .clock = options->docs.clock,
+						      .jobs = store_jobs(options->docs.store) },
+		       &k->thread, err);
 }
 
 void timekeeper_free(struct timekeeper *k)

@@ -7,7 +7,8 @@ static bool step(void *server, int64_t until_us UNUSED, int64_t *due_us, struct 
 	struct server *s = server;
 
 	/* A failed step would be repeated after a second, with a batch for every other owner. */
-	if (!traffic_meter_flush(s->traffic, err))
+	if (!jobs_report(store_jobs(s->store), (struct job_run){ .job = "traffic meter" },
+			 traffic_meter_flush(s->traffic, err), err))
 		log_err(LOG_WARN, err, "traffic stays in memory");
 	*due_us = clock_mono_us(&s->clock) + TRAFFIC_FLUSH_US;
 	return true;

@@ -77,11 +77,14 @@ static int64_t now_us(struct nats_link *l)
 	return clock_mono_us(&l->clock);
 }
 
+static const struct job_run link_job = { .job = "connection to NATS" };
+
 static void complain(struct nats_link *l, const struct err *err)
 {
 	l->failures++;
 	l->failed_at = now_us(l);
 	l->up = false;
+	jobs_fail(l->options.jobs, link_job, err->text);
 	if (strcmp(l->said, err->text) != 0)
 		log_err(LOG_WARN, err, "sending bus messages over gRPC for now");
 	memcpy(l->said, err->text, sizeof(l->said));
@@ -453,6 +456,7 @@ static void make_requests(struct nats_link *l)
 	}
 	if (ready && !l->up) {
 		log_info("sending bus messages through NATS");
+		jobs_clear(l->options.jobs, link_job);
 		l->said[0] = '\0';
 	}
 	l->up = ready;

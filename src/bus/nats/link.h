@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "base/jobs.h"
 #include "bus/bus.h"
 #include "bus/nats/target.h"
 
@@ -25,6 +26,8 @@ struct nats_link_options { /* what it points to outlives the link */
 	void (*lost)(void *ctx, enum bus_topic topic, uint32_t key);
 	/* How many messages deliver() can take now. */
 	size_t (*room)(void *ctx, enum bus_topic topic, uint32_t key);
+
+	struct jobs *jobs; /* may be NULL */
 };
 
 struct nats_link;

@@ -175,6 +175,7 @@ static bool start_nats(struct hub *hub, struct err *err)
 		.target = hub->options.nats,
 		.store_id = store_id(hub->options.store),
 		.replicas = hub->options.nats_replicas,
+		.jobs = store_jobs(hub->options.store),
 		.ctx = hub,
 		.deliver = from_nats,
 		.undelivered = not_through_nats,
@@ -314,8 +315,9 @@ bool hub_start(const struct hub_options *options, struct hub **out, struct err *
 	hub->bindings = binding_cache_new((struct documents){ options->store, options->clock });
 	pthread_mutex_init(&hub->lock, NULL);
 	if (options->clustered)
-		hub->mesh = mesh_new(&(struct mesh_options){
-			hub->secret, options->ca_file, options->queue_max, hub, member_failed });
+		hub->mesh = mesh_new(&(struct mesh_options){ hub->secret, options->ca_file,
+							     options->queue_max, hub, member_failed,
+							     .jobs = store_jobs(options->store) });
 	if ((options->clustered && !load_secret(hub, err)) || !start_nats(hub, err)) {
 		hub_free(hub);
 		return false;

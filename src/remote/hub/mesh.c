@@ -37,6 +37,12 @@ struct mesh {
 
 /* ---- one link ---- */
 
+static struct job_run job_of(const struct link *link)
+{
+	return (struct job_run){ .job = "connection to server",
+				 .subject = slice_str(link->address) };
+}
+
 static bool deliver(struct link *link, const PbBatch *batch, struct arena *mem, struct err *err)
 {
 	const struct grpc_unary call = { "/pinfold.v1.Members/Deliver", &batch->base,
@@ -69,6 +75,7 @@ static void *run_link(void *arg)
 		link->sending = true;
 		pthread_mutex_unlock(lock);
 		ok = deliver(link, batch, mem, &err);
+		jobs_report(link->mesh->options.jobs, job_of(link), ok, &err);
 		if (!ok && !was_failing && err.code != ERR_CANCELED)
 			log_err(LOG_WARN, &err,
 				"cannot send to another server (its cluster.address)");
@@ -85,6 +92,7 @@ static void *run_link(void *arg)
 		pthread_mutex_lock(lock);
 	}
 	pthread_mutex_unlock(lock);
+	jobs_clear(link->mesh->options.jobs, job_of(link));
 	return NULL;
 }
 
@@ -149,6 +157,7 @@ struct mesh *mesh_new(const struct mesh_options *options)
 	struct mesh *mesh = xcalloc(1, sizeof(*mesh));
 
 	mesh->options = *options;
+	mesh->options.jobs = jobs_ref(options->jobs); /* the store is closed first */
 	mesh->self = MEMBER_NONE;
 	pthread_mutex_init(&mesh->lock, NULL);
 	return mesh;
@@ -192,6 +201,7 @@ void mesh_free(struct mesh *mesh)
 	for (unsigned i = 0; i < MEMBERS_MAX; i++)
 		close_link(mesh, i);
 	pthread_mutex_destroy(&mesh->lock);
+	jobs_free(mesh->options.jobs);
 	xfree(mesh);
 }
 

@@ -17,6 +17,7 @@ struct mesh_options { /* what it points to outlives the mesh */
 	size_t outbox_max;
 	void *ctx;
 	void (*failed)(void *ctx); /* a server has become unreachable; called without the lock */
+	struct jobs *jobs;         /* may be NULL */
 };
 
 struct mesh;

@@ -64,11 +64,12 @@ static bool is_expiring(const struct run *run, struct slice owner)
 }
 
 /* One owner with unreadable data or conflicting prices does not hold up the others. */
-static bool go_on_after(struct run *run, bool ok, struct err *err)
+static bool go_on_after(struct run *run, struct job_run job, bool ok, struct err *err)
 {
 	if (!ok && !store_unreadable(err) && err->code != ERR_INVALID)
 		return false;
-	if (!ok)
+	job.at_once = true;
+	if (!jobs_report(store_jobs(run->role->docs.store), job, ok, err))
 		log_err(LOG_ERROR, err,
 			"cannot compute an owner's usage or monthly invoice; retrying");
 	return !atomic_load(run->role->stopping) || err_set(err, ERR_CANCELED, "shutting down");
@@ -93,6 +94,8 @@ static bool close_month(struct run *run, struct slice owner, bool *closed, struc
 	const struct documents *docs = &run->role->docs;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct issuing is = { owner, run->month, ISSUE_AT_CLOSE };
+	const char *subject =
+		arena_printf(mem, "%.*s %.7s", SLICE_FMT(owner), day_text(run->month.first, mem));
 	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
 
 	*closed = false;
@@ -104,7 +107,11 @@ static bool close_month(struct run *run, struct slice owner, bool *closed, struc
 		log_info("issued invoice %s", is.invoice->number);
 		run->role->invoice_changed(run->role->ctx, is.invoice);
 	}
-	return go_on_after(run, *closed, err);
+	return go_on_after(run,
+			   (struct job_run){ .job = JOB_CLOSING,
+					     .subject = slice_str(subject),
+					     .keep_us = 2 * STEP_US },
+			   *closed, err);
 }
 
 static bool invoice_owner(const struct documents *docs, struct slice owner, void *ctx,
@@ -154,13 +161,15 @@ static bool roll_up_owner(const struct documents *docs, struct slice owner, void
 	const bool new_month = run->from < run->month.end;
 	LOG_FIELD("owner", "%.*s", SLICE_FMT(owner));
 
-	return go_on_after(run,
-			   (!run->priced || accounts_open(docs, owner, true, mem, &account, err)) &&
-				   (!new_month || balances_close(docs, owner, run->month, err)) &&
-				   rollups_update(docs, owner,
-						  new_month ? ROLLUP_LAST_MONTH : ROLLUP_NEW_DAYS,
-						  err),
-			   err);
+	return go_on_after(
+		run,
+		(struct job_run){
+			.job = JOB_USAGE, .subject = owner, .keep_us = US_PER_DAY + 2 * STEP_US },
+		(!run->priced || accounts_open(docs, owner, true, mem, &account, err)) &&
+			(!new_month || balances_close(docs, owner, run->month, err)) &&
+			rollups_update(docs, owner, new_month ? ROLLUP_LAST_MONTH : ROLLUP_NEW_DAYS,
+				       err),
+		err);
 }
 
 static enum doc_step move_cursor(void *ctx, struct doc_edit *edit)

@@ -142,6 +142,24 @@ static int64_t retry_wait_us(const struct following *f, uint64_t failures, int64
 	return wait_us < max_us ? wait_us : max_us;
 }
 
+/* The count of failures is stored, because the next visit may be another server's. */
+static void report_visit(const struct billing_role *role, const struct open_invoice *entry,
+			 const char *reason, struct arena *mem)
+{
+	const struct job_run run = {
+		.job = JOB_INVOICE,
+		.subject = slice_str(arena_printf(mem, "%.*s %.*s", SLICE_FMT(entry->ref.owner),
+						  SLICE_FMT(entry->ref.number))),
+		.at_once = true,
+		.keep_us = entry->wait_us + 5 * US_PER_MIN,
+	};
+
+	if (entry->failures == 0)
+		jobs_clear(store_jobs(role->docs.store), run);
+	else if (entry->failures >= JOB_FAILURES_MIN)
+		jobs_fail(store_jobs(role->docs.store), run, reason);
+}
+
 static bool visit(void *ctx, struct open_invoice *entry)
 {
 	const struct billing_role *role = ctx;
@@ -162,12 +180,14 @@ static bool visit(void *ctx, struct open_invoice *entry)
 		entry->failures = 0;
 	else
 		entry->wait_us = retry_wait_us(&f, (uint64_t)entry->failures++, check_us);
+	report_visit(role, entry, ok ? f.call.report.request.error : err.text, mem);
 	return !atomic_load(role->stopping);
 }
 
 static bool scan_chains(struct provider_call *c, struct emitter_state *state, struct err *err)
 {
 	const struct billing_settings *s = c->options->settings;
+	const struct job_run run = { .job = "connection to the EVM node", .at_once = true };
 	struct err why;
 
 	if (!s->evm.url || !*s->evm.url)
@@ -176,7 +196,9 @@ static bool scan_chains(struct provider_call *c, struct emitter_state *state, st
 		return evm_scan_all(c, s->check_us, err);
 	if (evm_watch_configured(c, &why)) {
 		state->watch_at = INT64_MAX;
+		jobs_clear(store_jobs(c->docs->store), run);
 	} else {
+		jobs_fail(store_jobs(c->docs->store), run, provider_error_text(&why, c->mem));
 		if (state->watch_at == 0)
 			log_warn("cannot start to watch the chain; retrying: %s",
 				 provider_error_text(&why, c->mem));

@@ -347,10 +347,15 @@ bool evm_scan_refresh(struct provider_call *c, int64_t chain, int64_t max_age_us
 {
 	const int64_t now_us = clock_wall_us(c->docs->clock);
 	struct scan_edit progress = { take_progress, s };
+	const struct job_run run = { .job = "scan for payments on chain",
+				     .subject =
+					     slice_str(arena_printf(c->mem, "%" PRId64, chain)) };
 	struct err why;
 
 	if (!evm_scan_read(c, chain, s, err))
 		return false;
+	if (!*s->error || s->n_watches == 0) /* the last pass may have been another server's */
+		jobs_clear(store_jobs(c->docs->store), run);
 	if (*s->error && max_age_us > ERROR_AGE_US)
 		max_age_us = ERROR_AGE_US;
 	if (s->n_watches == 0 || (s->passed_at > 0 && llabs(now_us - s->passed_at) < max_age_us))
@@ -358,10 +363,12 @@ bool evm_scan_refresh(struct provider_call *c, int64_t chain, int64_t max_age_us
 	if (run_pass(&(struct pass){ .call = c, .chain = chain, .scan = s, .timed_block = -1 },
 		     &why)) {
 		s->error = "";
+		jobs_clear(store_jobs(c->docs->store), run);
 	} else {
 		if (strcmp(s->error, provider_error_text(&why, c->mem)) != 0)
 			log_err(LOG_WARN, &why, "cannot scan the chain for payments; retrying");
 		s->error = provider_error_text(&why, c->mem);
+		jobs_fail(store_jobs(c->docs->store), run, s->error);
 		s->permanent = why.code == ERR_INVALID;
 		s->passed_at = now_us;
 	}

@@ -100,6 +100,10 @@ bool checker_step(struct checker *c, int64_t *due_us, struct err *err)
 	if (!first || *due_us > now)
 		return true;
 	ok = checkup_run(&c->checkup, first->peer, scope, &outcome, err);
+	jobs_report(
+		store_jobs(c->checkup.docs.store),
+		(struct job_run){ .job = "node check", .peer = first->peer, .keep_us = US_PER_DAY },
+		ok, err);
 	check_schedule_done(&first->schedule, scope, outcome, n, clock_mono_us(clock));
 	return ok || err->code == ERR_CANCELED;
 }

@@ -232,7 +232,9 @@ static void read_wakes(struct planner *p, struct batch *batch)
 
 	if (p->retry_at != 0 && began < p->retry_at)
 		return;
-	if (read_due(p, batch, &err) && read_late(p, batch, &err)) {
+	if (jobs_report(store_jobs(p->options.replan.store),
+			(struct job_run){ .job = "read of the wake queue" },
+			read_due(p, batch, &err) && read_late(p, batch, &err), &err)) {
 		p->retry_at = 0;
 		return;
 	}

@@ -789,7 +789,8 @@ static bool sweep_on(struct reconciler *r, size_t n_reports, struct err *err)
 	     (!sweeps || !runs_singletons(r) || remove_orphans(r, err)) &&
 	     (!totals_due(r) || step_totals(r, err));
 	r->pace_at = clock_mono_us(r->options.replan.clock) + sweep_pause_us(&r->work, pace);
-	return ok;
+	return jobs_report(store_jobs(r->options.replan.store), (struct job_run){ .job = "sweep" },
+			   ok, err);
 }
 
 bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)

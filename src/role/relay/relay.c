@@ -238,6 +238,7 @@ bool copy_relay_step(struct copy_relay *r, int64_t *due_us, struct err *err)
 	char text[CID_TEXT_MAX];
 	struct job *job = NULL;
 	struct err why;
+	struct job_run run;
 	bool ok;
 
 	pthread_mutex_lock(&r->lock);
@@ -245,8 +246,15 @@ bool copy_relay_step(struct copy_relay *r, int64_t *due_us, struct err *err)
 	pthread_mutex_unlock(&r->lock);
 	if (!job)
 		return ok;
-	if (!delivery_run(&job->delivery, &why) && why.code != ERR_CANCELED) {
-		cid_text(&job->delivery.cid, 0, text);
+	cid_text(&job->delivery.cid, 0, text);
+	/* A copy that is no longer wanted is not tried again. */
+	run = (struct job_run){ .job = JOB_RELAY,
+				.peer = job->delivery.target,
+				.subject = slice_str(text),
+				.keep_us = US_PER_H + 10 * US_PER_MIN };
+	if (!jobs_report(store_jobs(r->options.docs.store), run, delivery_run(&job->delivery, &why),
+			 &why) &&
+	    why.code != ERR_CANCELED) {
 		log_warn("cannot relay %s to node %" PRIu32 ": %s", text, job->delivery.target,
 			 why.text);
 	}

@@ -32,6 +32,15 @@ static bool is_suspect(struct courier *c, const struct webhook *endpoint)
 	return state_of(c, endpoint)->paused_until != 0;
 }
 
+/* For failures on this side.  Those of a receiver or the mail server are stored with their endpoint. */
+static bool report(struct courier *c, const char *job, const char *id, bool ok,
+		   const struct err *err)
+{
+	const struct job_run run = { .job = job, .subject = slice_str(id), .keep_us = US_PER_H };
+
+	return jobs_report(store_jobs(c->docs.store), run, ok, err);
+}
+
 static void *run_sender(void *arg)
 {
 	struct courier_sender *sender = arg;
@@ -41,7 +50,8 @@ static void *run_sender(void *arg)
 	LOG_FIELD("webhook", "%s", sender->endpoint.id);
 
 	pthread_setname_np(pthread_self(), "webhook-sender");
-	sender->failed = !delivery_take_turn(&t, &err);
+	sender->failed = !report(c, "delivery to webhook", sender->endpoint.id,
+				 delivery_take_turn(&t, &err), &err);
 	if (sender->failed)
 		log_err(LOG_WARN, &err, "cannot deliver to a webhook");
 	sender->failed |= t.no_reply;
@@ -183,7 +193,8 @@ static bool probe(struct search *s, const struct webhook *endpoint, struct err *
 		revisit(c, endpoint, pause);
 		return true;
 	}
-	if (!delivery_take_turn(&t, err)) {
+	if (!report(c, "read of the queue of webhook", endpoint->id, delivery_take_turn(&t, err),
+		    err)) {
 		if (!store_unreadable(err))
 			return false;
 		log_err(LOG_ERROR, err, "cannot read a webhook's queue");
@@ -237,9 +248,10 @@ static bool probe_all(struct search *s, struct err *err)
 	map_free(&c->revisits);
 	if (!endpoints_list(&c->docs, s->mem, &all, err))
 		return false;
-	if (!complete_index(c, &all, is_final, err))
+	if (!report(c, "indexing of webhooks", "", complete_index(c, &all, is_final, err), err))
 		log_err(LOG_WARN, err, "cannot index the webhooks by owner");
-	if (!signing_refresh(&c->signing, all.at, all.n, err))
+	if (!report(c, "encryption of webhook secrets", "",
+		    signing_refresh(&c->signing, all.at, all.n, err), err))
 		log_err(LOG_WARN, err, "cannot encrypt the secrets of webhooks");
 	return probe_each(s, &all, err);
 }

@@ -69,7 +69,7 @@ static void *run(void *arg)
 
 		put_off(t);
 		ok = t->options.step(t->options.role, due, &due, &err);
-
+		jobs_report(t->options.jobs, (struct job_run){ .job = t->options.name }, ok, &err);
 		if (!ok) {
 			complain(t, &err);
 			due = clock_mono_us(t->options.clock) + AFTER_FAILURE_US;

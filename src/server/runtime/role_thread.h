@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/jobs.h"
 #include "base/wakeup.h"
 
 struct role_thread;
@@ -31,6 +32,7 @@ struct role_thread_options {
 	bool (*must_wait)(void *ctx);
 	void *must_wait_ctx;
 	struct clock *clock;
+	struct jobs *jobs; /* gets the outcome of each step, under `name`; may be NULL */
 };
 
 /* Starts the thread. */

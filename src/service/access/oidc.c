@@ -121,6 +121,10 @@ static void fetch_keys(struct oidc *oidc, struct issuer_state *state)
 	state->fetching = true;
 	pthread_mutex_unlock(&oidc->lock);
 	ok = download_keys(oidc, state->issuer, entry, &err);
+	jobs_report(o->jobs,
+		    (struct job_run){ .job = "key refresh of issuer",
+				      .subject = slice_str(state->issuer->url) },
+		    ok, &err);
 	if (!ok)
 		log_warn("cannot fetch the keys of issuer %s: %s", state->issuer->url, err.text);
 	pthread_mutex_lock(&oidc->lock);

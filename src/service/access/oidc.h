@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include "base/jobs.h"
 #include "http_client/fetch.h"
 #include "service/access/access.h"
 
@@ -16,6 +17,7 @@ struct oidc_options { /* what they point to outlives the verifier */
 	struct fetcher *fetcher;
 	struct clock *clock;
 	int64_t refresh_us, cooldown_us;
+	struct jobs *jobs; /* may be NULL */
 };
 
 struct oidc *oidc_new(const struct oidc_options *options);

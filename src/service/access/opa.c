@@ -81,7 +81,7 @@ static bool is_configured(const struct access *access)
 
 static bool ask(struct access *access, const struct principal *who,
 		const struct access_request *request, struct arena *mem, struct slice *reply,
-		struct err *err)
+		const char **denied, struct err *err)
 {
 	const struct access_options *o = &access->options;
 	struct fetch_request call = { .url = o->opa_url,
@@ -89,13 +89,17 @@ static bool ask(struct access *access, const struct principal *who,
 				      .timeout_us = o->opa_timeout_us };
 	CLEANUP(buf_free) struct buf input = { 0 };
 	struct grants grants;
+	bool ok;
 
 	if (!access_grants(access, who, request->owner, &grants, err))
 		return false;
 	write_input(who, grants.here | grants.everywhere, request, mem, &input);
 	call.body = buf_slice(&input);
 	call.repeatable = true; /* a query changes nothing */
-	return fetch_body(o->fetcher, &call, mem, reply, err) || err_wrap(err, "cannot ask OPA");
+	ok = fetch_body(o->fetcher, &call, mem, reply, err) &&
+	     opa_read_reply(*reply, mem, denied, err);
+	return jobs_report(store_jobs(o->store), (struct job_run){ .job = "OPA query" }, ok, err) ||
+	       err_wrap(err, "cannot ask OPA");
 }
 
 bool opa_check(struct access *access, const struct principal *who,
@@ -110,8 +114,7 @@ bool opa_check(struct access *access, const struct principal *who,
 		*denied = "OPA needs the client's address, and the proxy's header has none";
 		return true;
 	}
-	return ask(access, who, request, mem, &reply, err) &&
-	       (opa_read_reply(reply, mem, denied, err) || err_wrap(err, "cannot ask OPA"));
+	return ask(access, who, request, mem, &reply, denied, err);
 }
 
 /* A result that does not name the action comes from a rule that was not written for workers. */
@@ -131,8 +134,7 @@ bool opa_check_worker(struct access *access, const struct principal *who,
 
 	if (!is_configured(access))
 		return true;
-	if (!ask(access, who, request, mem, &reply, err) ||
-	    !opa_read_reply(reply, mem, denied, err))
+	if (!ask(access, who, request, mem, &reply, denied, err))
 		return false;
 	if (!names_workers(reply))
 		*denied = NULL;
