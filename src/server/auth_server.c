@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "config/listen_address.h"
 #include "server/identity.h"
+#include "server/job_watch.h"
 #include "server/scylla/cluster_store.h"
 
 #define WORKERS 64 /* most of a call's time is spent waiting for the store */
@@ -18,6 +19,7 @@ struct auth_server {
 	struct metrics *metrics;
 	struct cluster_store *cluster;
 	struct identity identity;
+	struct job_watch *job_watch;
 	struct readiness readiness;
 	struct grpc_server grpc;
 	struct http_server *http;
@@ -45,6 +47,18 @@ static bool listen_grpc(struct auth_server *s, struct err *err)
 	return true;
 }
 
+static bool watch_jobs(struct auth_server *s, struct err *err)
+{
+	const struct job_watch_options options = { .config = &s->config,
+						   .kind = PROCESS_AUTH,
+						   .jobs = store_jobs(cluster_store_of(s->cluster)),
+						   .shared = cluster_store_of(s->cluster),
+						   .clock = &s->clock,
+						   .rand = &s->rand };
+
+	return job_watch_start(&options, &s->job_watch, err);
+}
+
 bool auth_server_start(const struct config *config, struct auth_server **out, struct err *err)
 {
 	CLEANUP(auth_server_free) struct auth_server *s = xcalloc(1, sizeof(*s));
@@ -66,13 +80,18 @@ bool auth_server_start(const struct config *config, struct auth_server **out, st
 			    err) ||
 	    !listen_grpc(s, err))
 		return false;
+	if (!watch_jobs(s, err))
+		return false;
 	*out = TAKE(s);
 	return true;
 }
 
 bool auth_server_reload(struct auth_server *server, struct err *err)
 {
-	return !*server->config.tls.cert_file || http_server_reload_tls(server->http, err);
+	if (*server->config.tls.cert_file && !http_server_reload_tls(server->http, err))
+		return false;
+	job_watch_reloaded(server->job_watch);
+	return true;
 }
 
 void auth_server_free(struct auth_server *server)
@@ -88,6 +107,7 @@ void auth_server_free(struct auth_server *server)
 	}
 	http_server_free(server->http);
 	identity_stop(&server->identity);
+	job_watch_free(server->job_watch);
 	cluster_store_close(server->cluster);
 	metrics_free(server->metrics);
 	arena_free(server->mem);

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "bus/local/bus_local.h"
 #include "server/billing_threads.h"
+#include "server/job_watch.h"
 #include "server/scylla/cluster_store.h"
 
 struct billing_server {
@@ -16,8 +17,21 @@ struct billing_server {
 	struct pins *pins;
 	struct metrics *metrics; /* nobody reads them */
 	struct identity identity;
+	struct job_watch *job_watch;
 	struct billing_threads *threads;
 };
+
+static bool watch_jobs(struct billing_server *s, const struct config *config, struct err *err)
+{
+	const struct job_watch_options options = { .config = config,
+						   .kind = PROCESS_BILLING,
+						   .jobs = store_jobs(cluster_store_of(s->cluster)),
+						   .shared = cluster_store_of(s->cluster),
+						   .clock = &s->clock,
+						   .rand = &s->rand };
+
+	return job_watch_start(&options, &s->job_watch, err);
+}
 
 bool billing_server_start(const struct config *config, struct billing_server **out, struct err *err)
 {
@@ -48,7 +62,8 @@ bool billing_server_start(const struct config *config, struct billing_server **o
 	    !billing_threads_start(
 		    &(struct billing_threads_options){
 			    config, { store, &s->clock }, s->pins, true, &s->identity },
-		    &s->threads, err))
+		    &s->threads, err) ||
+	    !watch_jobs(s, config, err))
 		return false;
 	log_info("running billing and webhooks");
 	*out = TAKE(s);
@@ -64,6 +79,7 @@ void billing_server_free(struct billing_server *server)
 	billing_threads_free(server->threads);
 	pins_free(server->pins);
 	identity_stop(&server->identity);
+	job_watch_free(server->job_watch);
 	metrics_free(server->metrics);
 	cluster_store_close(server->cluster);
 	bus_close(server->bus);

@@ -9,11 +9,13 @@ server = declare_dependency(
     'billing_metrics.c',
     'billing_server.c',
     'billing_threads.c',
+    'certificates.c',
     'clones.c',
     'counting.c',
     'failure_tally.c',
     'follow_threads.c',
     'identity.c',
+    'job_watch.c',
     'membership.c',
     'node_threads.c',
     'nodes.c',
@@ -37,7 +39,8 @@ server = declare_dependency(
     include_directories: inc, dependencies: server_needs),
   include_directories: inc, dependencies: server_needs)
 
-foreach t : ['added_nodes', 'failure_tally', 'runtime/role_thread', 'runtime/server_file', 'scylla/cluster_cql', 'webhook_rules']
+foreach t : ['added_nodes', 'certificates',
+  'failure_tally', 'runtime/role_thread', 'runtime/server_file', 'scylla/cluster_cql', 'webhook_rules']
   test('server/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [server, cmocka]), suite: 'unit')
 endforeach

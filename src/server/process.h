@@ -11,6 +11,7 @@
 #include "server/counting.h"
 #include "server/follow_threads.h"
 #include "server/identity.h"
+#include "server/job_watch.h"
 #include "server/node_threads.h"
 #include "server/policies.h"
 #include "server/runtime/role_thread.h"
@@ -63,6 +64,7 @@ struct server {
 	struct role_thread *planner_thread, *reconciler_thread, *ttl_thread, *worker_thread;
 	struct pins *pins;
 	struct identity identity;
+	struct job_watch *job_watch;
 	struct attention *attention;
 	struct role_thread *attention_thread;
 	struct traffic_meter *traffic;

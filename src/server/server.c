@@ -709,6 +709,18 @@ static void await_nodes(struct server *s)
 		usleep(2 * US_PER_MS);
 }
 
+static bool watch_jobs(struct server *s, struct err *err)
+{
+	const struct job_watch_options options = { .config = s->config,
+						   .kind = PROCESS_SERVER,
+						   .jobs = store_jobs(s->store),
+						   .shared = s->clustered ? s->store : NULL,
+						   .clock = &s->clock,
+						   .rand = &s->rand };
+
+	return job_watch_start(&options, &s->job_watch, err);
+}
+
 static bool build(struct server *s, struct err *err)
 {
 	const struct config *c = s->config;
@@ -758,6 +770,8 @@ static bool build(struct server *s, struct err *err)
 							s->metrics, s->clustered },
 			    err) ||
 	    !start_hub(s, err))
+		return false;
+	if (!watch_jobs(s, err))
 		return false;
 	make_api(s);
 	make_deciders(s);
@@ -811,6 +825,7 @@ bool server_reload(struct server *server, struct err *err)
 	for (size_t i = 0; i < SIDE_LISTENERS; i++)
 		if (server->side_http[i] && !http_server_reload_tls(server->side_http[i], err))
 			return false;
+	job_watch_reloaded(server->job_watch);
 	return true;
 }
 
@@ -860,6 +875,7 @@ void server_free(struct server *s)
 	throttles_free(s->throttles);
 	api_free(s->api);
 	attention_free(s->attention);
+	job_watch_free(s->job_watch);
 	traffic_meter_free(s->traffic);
 	follow_threads_free(s->follows);
 	billing_threads_free(s->billing);

@@ -10,6 +10,7 @@
 #include "kubo/kubo_curl.h"
 #include "remote/agent/agent.h"
 #include "remote/agent/remote_cluster.h"
+#include "server/job_watch.h"
 #include "server/policies.h"
 #include "server/process_metrics.h"
 #include "server/runtime/role_thread.h"
@@ -33,6 +34,7 @@ struct worker_process {
 	struct cluster *cluster;
 	struct worker *worker;
 	struct agent *agent;
+	struct job_watch *job_watch;
 	struct role_thread *worker_thread, *receiver, *sender;
 };
 
@@ -89,6 +91,17 @@ static bool greet(struct worker_process *p, bool (*stop)(void), struct err *err)
 	return true;
 }
 
+static bool watch_jobs(struct worker_process *p, struct err *err)
+{
+	const struct job_watch_options options = { .config = p->config,
+						   .kind = PROCESS_WORKER,
+						   .jobs = worker_jobs(p->worker),
+						   .clock = &p->clock,
+						   .rand = &p->rand };
+
+	return job_watch_start(&options, &p->job_watch, err);
+}
+
 static bool make_worker(struct worker_process *p, struct err *err)
 {
 	const struct config *c = p->config;
@@ -111,10 +124,12 @@ static bool make_worker(struct worker_process *p, struct err *err)
 						    .nodes = policies_nodes(c, p->mem),
 						    .n_nodes = (unsigned)c->n_kubo },
 			  &p->worker, err) &&
+	       watch_jobs(p, err) &&
 	       agent_new(&(struct agent_options){ .uplink = p->uplink,
 						  .welcome = p->welcome,
 						  .bus = p->bus,
 						  .worker = p->worker,
+						  .process = job_watch_process(p->job_watch),
 						  .clock = &p->clock,
 						  .tracer = p->tracer,
 						  .nats = config_nats(c),
@@ -158,8 +173,11 @@ static bool start_threads(struct worker_process *p, struct err *err)
 						      .clock = &p->clock },
 					 sender = { "sender", p->agent, agent_send,
 						    agent_knock_sender, .clock = &p->clock },
-					 worker = { "worker", p, step_worker, knock_worker,
-						    .clock = &p->clock };
+					 worker = {
+						 "worker",           p,
+						 step_worker,        knock_worker,
+						 .clock = &p->clock, .jobs = worker_jobs(p->worker)
+					 };
 
 	metrics_set(p->metrics, METRIC_WORKER_CONNECTED, 0, 0, 1);
 	worker_metrics_watch(p->listener, (struct worker_parts){ p->worker, p->bus, p->agent });
@@ -199,6 +217,7 @@ void worker_process_free(struct worker_process *p)
 	role_thread_stop(p->receiver);
 	role_thread_stop(p->sender);
 	agent_free(p->agent);
+	job_watch_free(p->job_watch);
 	worker_free(p->worker);
 	cluster_free(p->cluster);
 	bus_close(p->bus);

@@ -11,6 +11,7 @@
 #include "remote/agent/order_log.h"
 #include "remote/agent/tunnels.h"
 #include "remote/outbox.h"
+#include "service/job_reports.h"
 
 #define TICK_US     (100 * US_PER_MS)
 #define CHANGED_US  (500 * US_PER_MS) /* between two states that differ only in their counts */
@@ -98,6 +99,7 @@ static PbWorkerState *read_state(struct agent *a, uint64_t *nodes_hash, struct a
 	PbWorkerState *state = PB_NEW(worker_state, mem);
 	const struct worker_fetch *fetches =
 		worker_fetches(a->options.worker, mem, &state->n_fetches);
+	struct job_failures failing = jobs_failing(worker_jobs(a->options.worker), mem);
 	struct buf peers = { 0 };
 	struct worker_node node;
 	size_t cap = 0;
@@ -112,6 +114,8 @@ static PbWorkerState *read_state(struct agent *a, uint64_t *nodes_hash, struct a
 	nats_link_follow(a->nats, BUS_PIN_ASSIGN, (const uint32_t *)(const void *)peers.ptr,
 			 peers.len / sizeof(uint32_t));
 	buf_free(&peers);
+	failing.process = a->options.process ? a->options.process : "worker";
+	state->failing_jobs = grpc_text(job_report_text(&failing, mem), mem);
 	state->takes_repeats = true;
 	state->uses_nats = nats_link_is_up(a->nats);
 	state->fetches = arena_new_array(mem, PbFetch *, state->n_fetches);
@@ -411,6 +415,7 @@ bool agent_new(const struct agent_options *options, struct agent **out, struct e
 	struct agent *a = xcalloc(1, sizeof(*a));
 	const struct nats_link_options nats = { .target = options->nats,
 						.store_id = options->welcome->store_id,
+						.jobs = worker_jobs(options->worker),
 						.ctx = a,
 						.deliver = deliver,
 						.undelivered = queue_message,

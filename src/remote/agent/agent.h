@@ -21,6 +21,7 @@ struct agent_options { /* what it points to outlives the agent */
 	struct nats_target nats; /* without URLs: none */
 	size_t queue_max;
 	int64_t enlarge_us; /* how often a full batch is tried again after a proxy has refused one */
+	const char *process; /* its name in the list of failing jobs; may be NULL */
 };
 
 struct agent;

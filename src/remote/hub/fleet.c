@@ -565,3 +565,46 @@ bool fleet_progress(struct fleet *f, uint32_t peer_no, struct slice cid, struct 
 	pthread_mutex_unlock(&f->lock);
 	return found;
 }
+
+static struct job_failures failing_jobs_of(struct fleet *f, const struct remote *w,
+					   struct arena *mem)
+{
+	struct job_failures list;
+	size_t kept = 0;
+	struct err err;
+
+	if (!job_report_parse(slice_str(w->state->failing_jobs), mem, &list, &err)) {
+		list = (struct job_failures){ .process = "worker",
+					      .at = arena_new_of(mem, struct job_failure),
+					      .n = 1 };
+		*list.at = (struct job_failure){ .job = "report of failing jobs",
+						 .subject = "",
+						 .reason = arena_printf(mem, "%s", err.text) };
+	}
+	for (size_t i = 0; i < list.n; i++) {
+		const struct listed *holder = holder_of(f, list.at[i].peer);
+
+		if (list.at[i].peer == 0 || (holder && holder->worker == w))
+			list.at[kept++] = list.at[i];
+	}
+	list.n = kept;
+	return list;
+}
+
+void fleet_failing_jobs(struct fleet *f, job_report_fn *each, void *ctx)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	pthread_mutex_lock(&f->lock);
+	for (size_t i = 0; i < f->n_workers; i++) {
+		const struct remote *w = f->workers[i];
+		struct job_failures list;
+
+		if (!w->state || !*w->state->failing_jobs)
+			continue;
+		arena_reset(mem);
+		list = failing_jobs_of(f, w, mem);
+		each(ctx, &list);
+	}
+	pthread_mutex_unlock(&f->lock);
+}

@@ -12,6 +12,7 @@
 
 #include "net/http_server.h"
 #include "remote/protocol.h"
+#include "service/job_reports.h"
 
 #define FLEET_EXPIRY_US (10 * US_PER_S)
 #define FLEET_HERE      1000 /* instead of a member number: this server */
@@ -97,3 +98,6 @@ bool fleet_node_at(struct fleet *fleet, size_t i, struct worker_node *out, bool 
 /* The progress of a running fetch; false if there is none. */
 bool fleet_progress(struct fleet *fleet, uint32_t peer_no, struct slice cid,
 		    struct kubo_progress *out);
+
+/* Calls `each`, under the lock, with each worker's failing jobs.  Jobs on a peer that the worker does not hold are left out. */
+void fleet_failing_jobs(struct fleet *fleet, job_report_fn *each, void *ctx);

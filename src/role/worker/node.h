@@ -220,6 +220,7 @@ struct worker {
 	unsigned n_nodes;
 	unsigned n_driven; /* those that were not dropped: they share the room on the bus */
 	struct resolver *resolver;
+	struct jobs *jobs;
 	int64_t refresh_paused_until; /* mono; see sync_refresh_requests() */
 	struct owner_bounds *bounds;
 	struct past_removals removed;

@@ -154,6 +154,7 @@ bool worker_new(const struct worker_options *options, struct worker **out, struc
 	w->mem = arena_new();
 	w->kept = arena_new();
 	w->resolver = resolver_new();
+	w->jobs = jobs_new(options->clock);
 	w->bounds = owner_bounds_new(options->cluster, options->clock,
 				     options->policy->max_owner_fetches);
 	LIST_INIT(&w->calls);
@@ -230,6 +231,7 @@ void worker_free(struct worker *w)
 		return;
 	kubo_free(w->options.kubo);
 	resolver_free(w->resolver);
+	jobs_free(w->jobs);
 	owner_bounds_free(w->bounds);
 	while (!LIST_EMPTY(&w->calls)) {
 		struct call *call = LIST_FIRST(&w->calls);
@@ -251,6 +253,11 @@ void worker_free(struct worker *w)
 	arena_free(w->mem);
 	pthread_mutex_destroy(&w->lock);
 	xfree(w);
+}
+
+struct jobs *worker_jobs(struct worker *w)
+{
+	return w->jobs;
 }
 
 void worker_knock(void *w)

@@ -115,6 +115,9 @@ bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err
 /* Makes a waiting worker_step() return; `w` is void so that it fits callbacks. */
 void worker_knock(void *w);
 
+/* Where its jobs report their outcomes.  It lives as long as the worker. */
+struct jobs *worker_jobs(struct worker *w);
+
 enum worker_node_state {
 	NODE_UNKNOWN, /* not reached yet */
 	NODE_UP,
