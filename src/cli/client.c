@@ -121,6 +121,7 @@ static enum exit_code unreached(struct client *client, CURLcode code)
 {
 	const bool untrusted =
 		code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_PINNEDPUBKEYNOTMATCH;
+	const char *cause = transport_error_text(client->curl, code);
 	char span[DURATION_TEXT_MAX];
 	double connected = 0;
 
@@ -134,8 +135,7 @@ static enum exit_code unreached(struct client *client, CURLcode code)
 		return EXIT_UNREACHABLE;
 	}
 	fprintf(stderr, "pinfold: %s at %s: %s\n",
-		untrusted ? "cannot trust the server" : "no server", client->base,
-		curl_easy_strerror(code));
+		untrusted ? "cannot trust the server" : "no server", client->base, cause);
 	if (client->without)
 		fprintf(stderr, "No running server was found for the data directory %s.\n",
 			client->without);
@@ -146,7 +146,7 @@ static enum exit_code unreached(struct client *client, CURLcode code)
 		fprintf(stderr,
 			"Its certificate differs from %s. Send it SIGHUP to reload the file.\n",
 			client->own_cert);
-	if (code == CURLE_PEER_FAILED_VERIFICATION)
+	if (code == CURLE_PEER_FAILED_VERIFICATION && cause == curl_easy_strerror(code))
 		fprintf(stderr, "Use --ca or PINFOLD_CA to set the certificates to trust.\n");
 	return EXIT_UNREACHABLE;
 }

@@ -179,6 +179,7 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	CURL *curl = take_handle(fetcher);
 	struct curl_slist *headers;
 	struct http_attempt last;
+	const char *cause;
 
 	if (!curl)
 		return err_set(err, ERR_INTERNAL, "cannot create an HTTP client");
@@ -194,6 +195,7 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	last = request->repeatable ? transport_repeat(curl, &retries) : transport_perform(curl);
 	out->status = last.status;
 	out->retry_after_us = last.retry_after_us;
+	cause = transport_error_text(curl, last.code);
 	return_handle(fetcher, curl);
 	curl_slist_free_all(headers);
 	if (request->ignore_body && last.status >= 200) {
@@ -206,10 +208,10 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	if (last.code != CURLE_OK && last.earlier_status && !x.refused.code)
 		return err_set(err, ERR_UNAVAILABLE,
 			       "%s: HTTP status %ld, and the retry failed: %s", name,
-			       last.earlier_status, curl_easy_strerror(last.code));
+			       last.earlier_status, cause);
 	if (last.code != CURLE_OK)
 		return err_set(err, ERR_UNAVAILABLE, "%s: %s", name,
-			       x.refused.code ? x.refused.text : curl_easy_strerror(last.code));
+			       x.refused.code ? x.refused.text : cause);
 	out->body = arena_copy(mem, buf_slice(&body));
 	return true;
 }

@@ -1,6 +1,7 @@
 #include "http_client/transport.h"
 
 #include <errno.h>
+#include <openssl/x509_vfy.h>
 #include <time.h>
 
 #include "base/ca_bundle.h"
@@ -114,4 +115,17 @@ struct http_attempt transport_repeat(CURL *curl, const struct transport_retries 
 		sleep_us(wait_us);
 		left_us = deadline_us - clock_mono_us(&clock);
 	}
+}
+
+const char *transport_error_text(CURL *curl, CURLcode code)
+{
+	long result = X509_V_OK;
+
+	if (code == CURLE_PEER_FAILED_VERIFICATION)
+		curl_easy_getinfo(curl, CURLINFO_SSL_VERIFYRESULT, &result);
+	if (result == X509_V_ERR_CERT_HAS_EXPIRED)
+		return "its certificate has expired";
+	if (result == X509_V_ERR_CERT_NOT_YET_VALID)
+		return "its certificate is not valid yet";
+	return curl_easy_strerror(code);
 }

@@ -32,3 +32,6 @@ struct http_attempt transport_perform(CURL *curl);
 
 /* Performs a transfer that is safe to repeat, sleeping between attempts.  Returns the last one. */
 struct http_attempt transport_repeat(CURL *curl, const struct transport_retries *retries);
+
+/* Why the handle's last transfer has failed with `code`, such as "its certificate has expired".  Static text. */
+const char *transport_error_text(CURL *curl, CURLcode code);

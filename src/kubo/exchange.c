@@ -289,7 +289,8 @@ static bool step_started(struct kubo_exchange *x, struct kubo_step *step, struct
 		return exchange_fail_as_held_up(err);
 	/* Every status of a gateway is part of its reply. */
 	step->done = exchange_reply_end(&x->reply, x->to_gateway ? 200 : status_of(x),
-					x->result ? curl_easy_strerror(x->result) : NULL, err);
+					x->result ? transport_error_text(x->easy, x->result) : NULL,
+					err);
 	return step->done;
 }
 
