@@ -198,3 +198,29 @@ struct slice kubo_undecodable_block(const char *message)
 	rest = slice_str(message + strlen(start));
 	return slice_cut(&rest, ':');
 }
+
+bool kubo_error_is_ordinary(const char *text)
+{
+	static const char *const phrases[] = { "routing: not found",
+					       "routing: operation or key not supported",
+					       "must be run in online mode", "record is expired" };
+	struct err err;
+
+	for (size_t i = 0; i < ARRAY_LEN(phrases); i++)
+		if (strstr(text, phrases[i]))
+			return true;
+	err_set(&err, ERR_INVALID, "%s", text);
+	return kubo_path_is_absent(&err) || kubo_name_is_unresolved(&err) ||
+	       kubo_dag_is_empty(&err);
+}
+
+bool kubo_is_blocked(const char *text)
+{
+	return strstr(text, "is blocked and cannot be provided") != NULL;
+}
+
+bool kubo_verify_has_ended(const char *text)
+{
+	return slice_starts_with(slice_str(text), "verify complete") &&
+	       !strstr(text, "failed to remove");
+}

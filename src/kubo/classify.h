@@ -39,3 +39,12 @@ struct slice kubo_dial_reason(struct slice message);
 
 /* The text of the CID in an error of repo/gc about a block that is there but cannot be decoded; else empty. */
 struct slice kubo_undecodable_block(const char *message);
+
+/* Whether a sound node gives this error for a path or a name that leads nowhere, or for an empty DAG. */
+bool kubo_error_is_ordinary(const char *text);
+
+/* Whether the node's own deny list has refused a call. */
+bool kubo_is_blocked(const char *text);
+
+/* Whether this last error of repo/verify only sums up the bad blocks that it has found. */
+bool kubo_verify_has_ended(const char *text);

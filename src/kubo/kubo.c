@@ -46,6 +46,10 @@ static const struct kind {
 			    .to_cid = true,
 			    .limits = { .stall_us = 2 * US_PER_MIN } },
 	[KUBO_FILES_RM] = { .name = "files/rm", .limits = { .timeout_us = US_PER_MIN } },
+	[KUBO_SELF_TEST] = { .name = "self-test",
+			     .cid = true,
+			     .addr = true,
+			     .limits = { .timeout_us = 10 * US_PER_S } },
 };
 
 static const char *const outcome_names[KUBO_N_OUTCOMES] = {

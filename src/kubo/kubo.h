@@ -43,6 +43,8 @@
 #define KUBO_CORRUPT_MAX 1024 /* corrupt blocks named in one KUBO_REPO_VERIFY */
 #define KUBO_ADDRS_MAX   64   /* addresses kept of one KUBO_ID */
 
+#define KUBO_EMPTY_BLOCK "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku" /* raw */
+
 struct kubo;
 struct tracer;
 
@@ -67,6 +69,7 @@ enum kubo_kind {
 	KUBO_FILES_CP, /* cid, name: makes an MFS entry with that path, and its parents; offline */
 	KUBO_FILES_RM, /* name: removes the MFS entry or directory with that path, if it exists */
 	KUBO_DAG_FIND, /* cid, to_cid: whether a local block of that DAG links to the other CID: done.found */
+	KUBO_SELF_TEST, /* test, nonce, the cid and name of its pin, and the node's peer id as addr: see self_test.h */
 	KUBO_N_KINDS
 };
 
@@ -118,6 +121,8 @@ struct kubo_op {
 	int64_t stall_us; /* of PIN_ADD, DAG_EXPORT: give up after so long without progress; 0: 2 min */
 	int64_t timeout_us; /* for the whole call; 0: the kind's own, none for PIN_ADD */
 	void *ctx;          /* comes back in struct kubo_done */
+	unsigned test;      /* of SELF_TEST: an enum self_test */
+	uint64_t nonce;
 	/* Of PIN_ADD; may be NULL.  kubo_next() calls it when the fetch has advanced, which Kubo reports
 	 * twice a second.  It may call kubo_wake(), and no other function of this module. */
 	void (*advanced)(void *ctx, struct kubo_progress progress);

@@ -270,7 +270,8 @@ static bool read_gc(struct reply *r, const json_t *obj)
 	if (block.len > 0 && !r->done->undecodable)
 		r->done->undecodable = (const char *)arena_copy(r->mem, block).ptr;
 	if (*error) {
-		set_text(r->done->text, error, strlen(error));
+		if (!r->done->text[0]) /* the first names a block, and the last only sums up */
+			set_text(r->done->text, error, strlen(error));
 		return true;
 	}
 	r->done->collected++;
@@ -296,7 +297,10 @@ static void note_corrupt(struct reply *r, struct slice message)
 static bool read_verify(struct reply *r, const json_t *obj)
 {
 	const struct slice message = slice_str(text_of(obj, "Msg"));
+	const char *failure = strstr(text_of(obj, "Msg"), "failed to remove");
 
+	if (failure && !r->done->text[0])
+		set_text(r->done->text, failure, strlen(failure));
 	if (slice_starts_with(message, "block ") &&
 	    kubo_classify(500, text_of(obj, "Msg")) == KUBO_CORRUPT)
 		note_corrupt(r, message);
@@ -332,6 +336,7 @@ static bool (*const read_kind[KUBO_N_KINDS])(struct reply *, const json_t *) = {
 	[KUBO_FILES_CP] = read_no_line,
 	[KUBO_FILES_RM] = read_no_line,
 	[KUBO_DAG_FIND] = read_no_line,
+	[KUBO_SELF_TEST] = read_no_line,
 };
 
 static json_t *parse(struct slice text, size_t flags)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/percent.h"
+#include "kubo/self_test.h"
 #include "model/root_block.h"
 
 static void curlu_free(CURLU *url)
@@ -166,6 +167,9 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 	case KUBO_DAG_FIND: /* `files stat --with-local` would follow repeated links without end */
 		add_arg(url,
 			"dag/export?progress=false&offline=true&local-only=true&arg=", op->cid);
+		return;
+	case KUBO_SELF_TEST:
+		self_test_command(url, op);
 		return;
 	case KUBO_N_KINDS:
 		break;

@@ -8,6 +8,7 @@
 #include "base/alloc.h"
 #include "http_client/transport.h"
 #include "kubo/classify.h"
+#include "kubo/self_test.h"
 
 #define MAX_RUNNING_DEFAULT 32
 #define ANSWER_MAX_BYTES    ((uint64_t)1 << 20) /* of what is no stream */
@@ -114,7 +115,8 @@ bool transfer_take_body(struct transfer *t, long status, struct slice bytes)
 	if (!is_stream(t) && t->received > ANSWER_MAX_BYTES)
 		return false;
 	if (status == 200)
-		return t->op.kind == KUBO_DAG_EXPORT || lines_feed(&t->lines, bytes, on_line, t);
+		return t->op.kind == KUBO_DAG_EXPORT || t->op.kind == KUBO_SELF_TEST ||
+		       lines_feed(&t->lines, bytes, on_line, t);
 	buf_add(&t->error_body, bytes.ptr, bytes.len < room ? bytes.len : room);
 	return t->received <= ANSWER_MAX_BYTES;
 }
@@ -203,30 +205,44 @@ static const char *keep(struct arena *mem, const char *s)
 }
 
 /* The bytes cannot be compressed, so that every file system needs room for them. */
-static void set_test_block(struct transfer *t)
+static void add_test_block(struct buf *file, const char *seed)
 {
-	char *type =
-		arena_printf(t->mem, "Content-Type: multipart/form-data; boundary=" TEST_BOUNDARY);
-	static const char head[] =
-		"--" TEST_BOUNDARY
-		"\r\nContent-Disposition: form-data; name=\"file\"; filename=\"block\"\r\n\r\n";
-	static const char tail[] = "\r\n--" TEST_BOUNDARY "--\r\n";
-	const size_t size = t->op.name ? TEST_BLOCK_BYTES : 0;
-	const size_t len = strlen(head) + size + strlen(tail);
-	uint8_t *body = arena_alloc(t->mem, len), *block = mempcpy(body, head, strlen(head));
-	uint64_t state = slice_hash(slice_str(t->op.name ? t->op.name : "")) | 1;
+	uint64_t state = slice_hash(slice_str(seed)) | 1;
 
-	for (size_t i = 0; i < size; i += sizeof(state)) { /* xorshift64 */
+	while (file->len < TEST_BLOCK_BYTES) { /* xorshift64 */
 		state ^= state << 13;
 		state ^= state >> 7;
 		state ^= state << 17;
-		memcpy(block + i, &state, sizeof(state));
+		buf_add(file, &state, sizeof(state));
 	}
-	memcpy(block + size, tail, sizeof(tail) - 1);
-	t->body_headers = (struct curl_slist){ type, t->node->headers };
+}
+
+static void set_form(struct transfer *t)
+{
+	CLEANUP(buf_free) struct buf file = { 0 };
+	CLEANUP(buf_free) struct buf form = { 0 };
+
+	if (t->op.kind == KUBO_SELF_TEST) {
+		self_test_file(&file, &t->op);
+		if (file.len == 0)
+			return;
+	} else if (t->op.name) {
+		add_test_block(&file, t->op.name);
+	}
+	buf_add_str(
+		&form,
+		"--" TEST_BOUNDARY
+		"\r\nContent-Disposition: form-data; name=\"file\"; filename=\"block\"\r\n\r\n");
+	buf_add_slice(&form, buf_slice(&file));
+	buf_add_str(&form, "\r\n--" TEST_BOUNDARY "--\r\n");
+	t->body_headers = (struct curl_slist){
+		.data = arena_printf(t->mem,
+				     "Content-Type: multipart/form-data; boundary=" TEST_BOUNDARY),
+		.next = t->node->headers
+	};
 	curl_easy_setopt(t->easy, CURLOPT_HTTPHEADER, &t->body_headers);
-	curl_easy_setopt(t->easy, CURLOPT_POSTFIELDS, body);
-	curl_easy_setopt(t->easy, CURLOPT_POSTFIELDSIZE, (long)len);
+	curl_easy_setopt(t->easy, CURLOPT_POSTFIELDS, arena_copy(t->mem, buf_slice(&form)).ptr);
+	curl_easy_setopt(t->easy, CURLOPT_POSTFIELDSIZE, (long)form.len);
 }
 
 struct transfer *transfer_for(struct curl_node *node, const struct kubo_op *op, uint64_t id,
@@ -255,8 +271,8 @@ struct transfer *transfer_for(struct curl_node *node, const struct kubo_op *op, 
 	t->done.node = op->node;
 	t->dag = false;
 	t->ready_us = t->failed_link.len = 0;
-	if (op->kind == KUBO_BLOCK_PUT)
-		set_test_block(t);
+	if (op->kind == KUBO_BLOCK_PUT || op->kind == KUBO_SELF_TEST)
+		set_form(t);
 	if (op->kind == KUBO_DAG_EXPORT)
 		curl_easy_setopt(t->easy, CURLOPT_BUFFERSIZE, EXPORT_BUFFER_BYTES);
 	t->started_us = now_us;
@@ -268,7 +284,7 @@ struct transfer *transfer_for(struct curl_node *node, const struct kubo_op *op, 
 void transfer_release(struct transfer *t)
 {
 	assert(t->state == TRANSFER_IDLE);
-	if (t->op.kind == KUBO_BLOCK_PUT ||
+	if (t->op.kind == KUBO_BLOCK_PUT || t->op.kind == KUBO_SELF_TEST ||
 	    t->op.kind == KUBO_DAG_EXPORT) { /* its handle has options of its own */
 		transfer_free(t);
 		return;
@@ -375,17 +391,18 @@ static void judge_stream(struct transfer *t, CURLcode result)
 		       t->op.kind == KUBO_DAG_EXPORT;
 	const bool has_no_lines = t->op.kind == KUBO_DAG_FIND || t->op.kind == KUBO_FILES_CP ||
 				  t->op.kind == KUBO_FILES_RM;
+	/* Their lines have the cause of a failure, and their trailer only a summary. */
+	const bool sums_up = t->op.kind == KUBO_REPO_GC || t->op.kind == KUBO_REPO_VERIFY;
 
 	if (result == CURLE_OK && !lines_end(&t->lines, on_line, t))
 		result = CURLE_WRITE_ERROR;
-	if (result == CURLE_OK && (ends_it || has_no_lines))
-		t->reply.complete = true;
+	if (result == CURLE_OK)
+		t->reply.complete |= ends_it || has_no_lines || t->op.kind == KUBO_SELF_TEST;
 	if (result != CURLE_OK && t->op.kind == KUBO_DAG_STAT) /* the last line was only progress */
 		t->reply.complete = false;
-	if (t->op.kind == KUBO_REPO_VERIFY &&
-	    slice_starts_with(slice_str(t->trailer), "verify complete"))
+	if (t->op.kind == KUBO_REPO_VERIFY && kubo_verify_has_ended(t->trailer))
 		t->done.outcome = KUBO_OK; /* it has found bad blocks */
-	else if (t->trailer[0])
+	else if (t->trailer[0] && !(sums_up && t->done.text[0]))
 		fail_kubo(t, t->trailer);
 	else if (t->done.text[0])
 		fail_kubo(t, t->done.text);

@@ -61,6 +61,9 @@ struct fake_kubo_knobs {
 	const char *host;      /* "/ip4/192.168.1.1": reached there too; NULL: on loopback alone */
 	bool replaced;         /* another Kubo answers there, with an identity of its own */
 	unsigned list_chunk;   /* pins in a partial result; 0: KUBO_LIST_MAX */
+	const char
+		*broken; /* a command that fails with an unknown error, by its kubo_kind_name() */
+	const char *broken_for; /* only for this CID; NULL: also for its self-test */
 };
 struct fake_kubo_knobs *fake_kubo_knobs(struct fake_kubo *fake, unsigned node);
 

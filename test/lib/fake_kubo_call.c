@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "kubo/self_test.h"
 #include "lib/fake_kubo_world.h"
 
 static int64_t after(int64_t time_us, int64_t wait_us)
@@ -531,6 +532,7 @@ static void (*const run_kind[KUBO_N_KINDS])(struct call *, int64_t) = {
 	[KUBO_FILES_CP] = run_files_cp,
 	[KUBO_FILES_RM] = run_files_rm,
 	[KUBO_DAG_FIND] = answer_ok,
+	[KUBO_SELF_TEST] = answer_ok,
 };
 
 static bool cid_breaks(const struct call *call)
@@ -540,6 +542,17 @@ static bool cid_breaks(const struct call *call)
 	if (call->op.kind != KUBO_PIN_ADD && call->op.kind != KUBO_DAG_EXPORT)
 		return false;
 	return cid && strcmp(cid, call->op.cid) == 0;
+}
+
+static bool is_broken(const struct call *call)
+{
+	const struct fake_kubo_knobs *knobs = &node_of(call)->knobs;
+	const char *name = call->op.kind == KUBO_SELF_TEST ? self_test_name(call->op.test)
+							   : kubo_kind_name(call->op.kind);
+
+	if (!knobs->broken || strcmp(knobs->broken, name) != 0)
+		return false;
+	return !knobs->broken_for || strcmp(knobs->broken_for, call->op.cid) == 0;
 }
 
 static void arrive(struct call *call, int64_t now_us)
@@ -566,6 +579,8 @@ static void arrive(struct call *call, int64_t now_us)
 	node->seen.calls[call->op.kind]++;
 	if (node->knobs.refuse) {
 		answer(call, KUBO_DENIED, 403, "Kubo RPC Access Denied", now_us);
+	} else if (is_broken(call)) {
+		answer(call, KUBO_UNKNOWN, 500, "an error that nobody foresaw", now_us);
 	} else if (node->knobs.hang && call->op.kind != KUBO_PIN_ADD) {
 		call->state = CALL_HUNG;
 		call->next_us = INT64_MAX;

@@ -6,14 +6,12 @@
  */
 #include "role/worker/node.h"
 
-#define EMPTY_BLOCK "bafkreihdwdcefgh4dqkjv67uzcmw7ojee6xedzdetojuzjevtenxquvyku"
-
 bool empty_block_offer(struct node *node, const struct task *t, struct err *err)
 {
 	char text[CID_TEXT_MAX];
 
 	cid_text(&t->cid, 0, text);
-	if (t->progress.nodes == 0 && strcmp(text, EMPTY_BLOCK) != 0)
+	if (t->progress.nodes == 0 && strcmp(text, KUBO_EMPTY_BLOCK) != 0)
 		return true;
 	if (node->empty_block_op || node_gc_holds(node))
 		return true;
