@@ -14,7 +14,8 @@ const PAGE_SIZE = 24;
 /** @param {Peer} peer */
 function state(peer) {
   const wish = peer.wish === 'draining' && peer.copies && copiesLeft(peer) === 0 ? 'drained' : peer.wish;
-  return h('span', { class: 'chips' }, !peer.up && badge('down'), peer.disk_full && badge('full'),
+  return h('span', { class: 'chips' }, !peer.up && badge('down'),
+    (peer.disk_full || peer.cannot_write) && badge(peer.disk_full ? 'full' : 'unwritable'),
     (peer.up || wish !== 'active') && badge(wish));
 }
 

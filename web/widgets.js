@@ -27,7 +27,8 @@ const TONES = Object.entries({
   good: ['pinned', 'active', 'met', 'paid', 'granted', 'drained', 'delivered'],
   info: ['pinning', 'issued', 'current'],
   warn: ['expiring', 'draining', 'paused', 'past_due', 'unpinning'],
-  bad: ['failed', 'error', 'damaged', 'lost', 'unavailable', 'overdue', 'unresolved', 'refused', 'full', 'down', 'breached', 'denied',
+  bad: ['failed', 'error', 'damaged', 'lost', 'unavailable', 'overdue', 'unresolved', 'refused', 'full', 'unwritable',
+    'down', 'breached', 'denied',
     'revoked'],
 });
 

@@ -296,6 +296,11 @@ static bool blame_node(struct upload *u, const struct err *err)
 		u->node_failed = true;
 		return refuse(u, UPLOAD_NODE_REFUSED, arena_printf(u->mem, "%s", err->text));
 	}
+	if (err->code == ERR_UNAVAILABLE && slice_starts_with(slice_str(err->text), NODE_FAULT)) {
+		u->node_failed = true;
+		return refuse(u, UPLOAD_UNAVAILABLE,
+			      arena_printf(u->mem, "%s; a retry prefers another node", err->text));
+	}
 	if (err->code != ERR_INVALID)
 		return false;
 	if (outcome == KUBO_NOT_LOCAL)

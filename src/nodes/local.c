@@ -2,12 +2,17 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "kubo/probes.h"
 #include "model/cid.h"
 #include "nodes/idle.h"
 #include "nodes/nodes_ops.h"
+
+#define BLAME_WAIT_US (10 * US_PER_S)
+#define BLAME_POLL_US (2 * US_PER_MS)
 
 struct local_nodes {
 	struct nodes base;
@@ -33,6 +38,7 @@ struct local_call {
 	const struct local_link *link;
 	struct kubo_objects progress; /* of pin/add; `each` is NULL for other calls */
 	uint64_t bytes;
+	enum self_test test; /* of its command; SELF_TESTS: none */
 };
 
 /* The worker learns the size here, because this code also runs in a remote worker. */
@@ -74,9 +80,42 @@ static struct node_call *open_call(struct node_link *base, const struct kubo_req
 	note_root(link, request->command);
 	call->exchange = kubo_exchange_open(link->connection, request);
 	call->link = link;
+	call->test = kubo_is_probe(request->command) ? SELF_TESTS : self_test_of(request->command);
 	if (slice_starts_with(slice_str(request->command), "pin/add?"))
 		call->progress = (struct kubo_objects){ take_progress, call };
 	return &call->base;
+}
+
+/* A node that does not finish its test in time is at fault too. */
+static bool is_node_at_fault(const struct local_call *call)
+{
+	const struct local_link *link = call->link;
+	uint64_t question = 0;
+
+	for (int64_t waited_us = 0; waited_us < BLAME_WAIT_US && !link->base.nodes->cancelled;
+	     waited_us += BLAME_POLL_US) {
+		const enum node_blame blame =
+			worker_blame(link->worker, link->peer_no, call->test, &question);
+
+		if (blame != BLAME_PENDING)
+			return blame == BLAME_NODE;
+		usleep(BLAME_POLL_US);
+	}
+	return true;
+}
+
+/* The words of a node's own fault may name its files.  Operators find them in the attention list. */
+static void assign_blame(const struct local_call *call, struct err *err)
+{
+	const enum kubo_outcome outcome = kubo_classify(500, exchange_error_text(err));
+
+	if (outcome == KUBO_DISK_FULL)
+		worker_note_disk_full(call->link->worker, call->link->peer_no);
+	if (call->test == SELF_TESTS || !self_test_doubts(outcome, err->text))
+		return;
+	if (is_node_at_fault(call))
+		err_set(err, ERR_UNAVAILABLE, NODE_FAULT "%s%s", self_test_name(call->test),
+			outcome == KUBO_DISK_FULL ? ", as its disk is or was full" : "");
 }
 
 static bool step_call(struct node_call *base, struct kubo_step *step, struct err *err)
@@ -87,9 +126,8 @@ static bool step_call(struct node_call *base, struct kubo_step *step, struct err
 	bool ok = kubo_exchange_step(call->exchange, step, err);
 	struct err ignored; /* the caller reads the same reply */
 
-	if (!ok && err->code == ERR_INVALID &&
-	    kubo_classify(500, exchange_error_text(err)) == KUBO_DISK_FULL)
-		worker_note_disk_full(call->link->worker, call->link->peer_no);
+	if (!ok && err->code == ERR_INVALID)
+		assign_blame(call, err);
 	if (call->progress.each && reply->len > before &&
 	    !kubo_objects_feed(&call->progress, SLICE_OF(reply->ptr + before, reply->len - before),
 			       false, &ignored))

@@ -7,6 +7,7 @@
 #include "kubo/probes.h"
 #include "model/excerpt.h"
 #include "nodes/nodes_ops.h"
+#include "service/redundancy.h"
 
 #define SEND_STEP_US US_PER_S
 
@@ -24,6 +25,16 @@ bool nodes_progress(struct nodes *nodes, uint32_t peer_no, struct slice cid,
 		    struct kubo_progress *out)
 {
 	return nodes && nodes->ops->progress(nodes, peer_no, cid, out);
+}
+
+enum write_fault nodes_write_fault(struct nodes *nodes, const struct peer_row *row)
+{
+	struct worker_node node;
+
+	if (!peer_cannot_write(row))
+		return WRITE_OK;
+	return nodes_get(nodes, row->peer_no, &node) && !node.disk_full ? WRITE_FAILS
+									: WRITE_DISK_FULL;
 }
 
 enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no, bool force)

@@ -28,6 +28,11 @@ bool nodes_at(struct nodes *nodes, unsigned i, struct worker_node *out);
 bool nodes_progress(struct nodes *nodes, uint32_t peer_no, struct slice cid,
 		    struct kubo_progress *out);
 
+enum write_fault { WRITE_OK, WRITE_DISK_FULL, WRITE_FAILS };
+
+/* Why a node reports no free space although it is below its limit. */
+enum write_fault nodes_write_fault(struct nodes *nodes, const struct peer_row *row);
+
 /* Orders a garbage collection. */
 enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no, bool force);
 
@@ -69,6 +74,10 @@ bool node_call_open(struct node_link *link, const struct kubo_request *request,
  * read only as fast as the caller steps, so memory stays flat in both directions.  ERR_DENIED
  * if the node's credentials or a proxy refuse the command, as they will each time. */
 bool node_call_step(struct node_call *call, struct kubo_step *step, struct err *err) MUST_CHECK;
+
+/* Starts the text of an ERR_UNAVAILABLE if the command also fails with Pinfold's own input.  Only the code and the
+ * text of an error cross the link to a worker. */
+#define NODE_FAULT "the Kubo node has a fault and cannot run "
 
 /* Aborts a call that is not done.  NULL is fine. */
 void node_call_free(struct node_call *call);

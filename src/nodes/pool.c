@@ -64,9 +64,16 @@ static bool is_better(const struct peer_row *a, const struct peer_row *b,
 	return a->free_bytes > b->free_bytes;
 }
 
+static bool is_faulty(struct nodes *nodes, const struct peer_row *peer)
+{
+	struct worker_node node;
+
+	return nodes_get(nodes, peer->peer_no, &node) && node.is_faulty;
+}
+
 /* Tries the best peer first, because holding the node of a remote worker costs a round trip. */
 static void borrow_best(struct nodes *nodes, struct node_loan *loan, const struct node_needs *needs,
-			const struct peer_row *peers, size_t n, struct arena *mem)
+			const struct peer_row *peers, size_t n, bool faulty, struct arena *mem)
 {
 	bool *tried = arena_new_array(mem, bool, n);
 
@@ -80,6 +87,8 @@ static void borrow_best(struct nodes *nodes, struct node_loan *loan, const struc
 		if (!best)
 			return;
 		tried[best - peers] = true;
+		if (is_faulty(nodes, best) != faulty)
+			continue;
 		loan->link = nodes_link(nodes, best->peer_no, NODE_HOLD);
 		loan->peer_id = best->peer_id;
 		loan->peer_no = best->peer_no;
@@ -100,7 +109,7 @@ static bool expects_node(const struct node_pool *pool, const struct node_needs *
 		    peer->down_reason.len > 0)
 			continue;
 		if (!nodes_get(pool->nodes, peer->peer_no, &node) ||
-		    (node.gc == GC_NONE && !node.disk_full))
+		    (node.gc == GC_NONE && !node.cannot_write))
 			return true;
 	}
 	return false;
@@ -113,7 +122,9 @@ static void borrow_or_wait(struct node_pool *pool, struct node_loan *loan,
 	const int64_t until = clock_mono_us(pool->clock) + ARRIVAL_US;
 
 	for (int64_t slept = 0; slept < ARRIVAL_US; slept += ARRIVAL_POLL_US) {
-		borrow_best(pool->nodes, loan, needs, peers, n, mem);
+		borrow_best(pool->nodes, loan, needs, peers, n, false, mem);
+		/* The command that fails on such a node may not be needed. */
+		borrow_best(pool->nodes, loan, needs, peers, n, true, mem);
 		if (loan->link || clock_mono_us(pool->clock) >= until ||
 		    !expects_node(pool, needs, peers, n))
 			return;
@@ -155,7 +166,8 @@ bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, st
 			"ls` shows why a named node does not answer.";
 	else
 		out->refusal =
-			"no Kubo node is available: it must be up and active, have enough free "
+			"no Kubo node is available: it must be up, active and writable, have "
+			"enough free "
 			"space, match the zones and node tags, and not be collecting garbage";
 	return true;
 }

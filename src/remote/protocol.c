@@ -100,6 +100,8 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->damaged = node->damaged;
 	s->missing = node->missing;
 	s->disk_full = node->disk_full;
+	s->cannot_write = node->cannot_write;
+	s->is_faulty = node->is_faulty;
 	s->unpinned_bytes = node->unpinned_bytes;
 	return s;
 }
@@ -140,6 +142,8 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.damaged = state->damaged,
 		.missing = state->missing,
 		.disk_full = state->disk_full,
+		.cannot_write = state->cannot_write || state->disk_full,
+		.is_faulty = state->is_faulty,
 		.unpinned_bytes = state->unpinned_bytes,
 	};
 

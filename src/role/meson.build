@@ -28,6 +28,7 @@ role = declare_dependency(
     'worker/direct_pins.c',
     'worker/dnsaddr.c',
     'worker/empty_block.c',
+    'worker/faults.c',
     'worker/fetch_room.c',
     'worker/foreign.c',
     'worker/gc.c',

@@ -21,7 +21,7 @@ bool node_list_is_up(const struct peer_row *node, struct node_list nodes);
 bool node_list_is_down(const struct peer_row *node, struct node_list nodes);
 
 /* A worker reports no free space below the node's limit only if its writes fail. */
-static inline bool peer_disk_is_full(const struct peer_row *row)
+static inline bool peer_cannot_write(const struct peer_row *row)
 {
 	return row->free_bytes == 0 && row->used_bytes < row->capacity_bytes;
 }

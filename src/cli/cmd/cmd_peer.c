@@ -34,6 +34,15 @@ static const struct ask_member peer_members[] = {
 	{ "max-fetches", "max_fetches", ASK_NUMBER, .or_default = true },
 };
 
+static const char *state_of(const json_t *peer)
+{
+	if (!json_is_true(json_object_get(peer, "up")))
+		return "down";
+	if (json_is_true(json_object_get(peer, "disk_full")))
+		return "full";
+	return json_is_true(json_object_get(peer, "cannot_write")) ? "unwritable" : "up";
+}
+
 /* "up" is a boolean on the wire; people read a word. */
 static void name_state(json_t *peer)
 {
@@ -43,11 +52,7 @@ static void name_state(json_t *peer)
 	if (skew != 0)
 		json_object_set_new(peer, "skew", json_sprintf("%+llds", (long long)skew));
 	if (json_is_boolean(up))
-		json_object_set_new(peer, "state",
-				    json_string(!json_is_true(up) ? "down"
-						: json_is_true(json_object_get(peer, "disk_full"))
-							? "full"
-							: "up"));
+		json_object_set_new(peer, "state", json_string(state_of(peer)));
 	if (!json_object_get(peer, "id")) /* it never told: its URL is all there is */
 		json_object_set(peer, "id", json_object_get(peer, "url"));
 }

@@ -55,16 +55,6 @@ static void queue_item(struct agent *a, const PbItem *item)
 	wakeup_knock(&a->sender);
 }
 
-static void queue_answer(void *agent, PbAnswer *answer)
-{
-	struct agent *a = agent;
-
-	pthread_mutex_lock(&a->lock);
-	order_log_answer(&a->orders, answer);
-	pthread_mutex_unlock(&a->lock);
-	queue_item(a, ITEM(ANSWER, answer, answer));
-}
-
 static void queue_message(void *agent, const struct bus_msg *msg)
 {
 	struct agent *a = agent;
@@ -108,6 +98,7 @@ static PbWorkerState *read_state(struct agent *a, uint64_t *nodes_hash, struct a
 		state->nodes = arena_grow(mem, state->nodes, i, &cap, sizeof(PbNodeState *));
 		state->nodes[state->n_nodes++] = pb_of_node(&node, mem);
 		*nodes_hash = (*nodes_hash * 1000003 + node.peer_no) * 8 + node.state;
+		*nodes_hash = *nodes_hash * 3 + node.is_faulty;
 		if (node.peer_no > 0 && !stands_by(a, node.peer_no))
 			buf_add(&peers, &node.peer_no, sizeof(node.peer_no));
 	}
@@ -156,6 +147,18 @@ static void queue_state(struct agent *a, bool at_once)
 		outbox_add(&a->control, ITEM(STATE, state, state));
 	}
 	pthread_mutex_unlock(&a->lock);
+}
+
+static void queue_answer(void *agent, PbAnswer *answer)
+{
+	struct agent *a = agent;
+
+	if (answer->error && *answer->error) /* a retry must find the node's fault in its state */
+		queue_state(a, false);
+	pthread_mutex_lock(&a->lock);
+	order_log_answer(&a->orders, answer);
+	pthread_mutex_unlock(&a->lock);
+	queue_item(a, ITEM(ANSWER, answer, answer));
 }
 
 /* ---- receiving ---- */

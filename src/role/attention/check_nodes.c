@@ -50,18 +50,21 @@ static const char *remedy_if_gone(const struct peer_row *node, struct arena *mem
 }
 
 /* NULL if it has room. */
-static const char *why_full(const struct peer_row *node, uint64_t keep_free, struct arena *mem)
+static const char *why_full(const struct check_step *step, const struct peer_row *node)
 {
+	const enum write_fault fault = nodes_write_fault(step->options->nodes, node);
 	const uint64_t percent = node->capacity_bytes > 0
 					 ? (uint64_t)(100.0 * (double)node->used_bytes /
 						      (double)node->capacity_bytes)
 					 : 0;
 
-	if (peer_disk_is_full(node))
+	if (fault == WRITE_DISK_FULL)
 		return "its disk is full";
 	if (check_is_nearly_full(node))
-		return arena_printf(mem, "it uses %" PRIu64 "%% of Datastore.StorageMax", percent);
-	if (node->capacity_bytes > 0 && node->free_bytes < keep_free)
+		return arena_printf(step->mem, "it uses %" PRIu64 "%% of Datastore.StorageMax",
+				    percent);
+	if (fault == WRITE_OK && node->capacity_bytes > 0 &&
+	    node->free_bytes < step->options->keep_free_bytes)
 		return "it has less free space than planner.keep_free, so it gets no new copies";
 	return NULL;
 }
@@ -149,7 +152,7 @@ bool check_garbage(struct check_step *step, struct err *err)
 	step->reads += 2;
 	for (size_t i = 0; i < step->nodes.n; i++) {
 		const struct peer_row *node = &step->nodes.rows[i];
-		const bool full = why_full(node, step->options->keep_free_bytes, step->mem) != NULL;
+		const bool full = why_full(step, node) != NULL;
 
 		if (node->wish != PEER_FORGOTTEN && !add_if_collectable(step, node, full, err))
 			return false;
@@ -161,7 +164,7 @@ bool check_nodes(struct check_step *step, struct err *err UNUSED)
 {
 	for (size_t i = 0; i < step->nodes.n; i++) {
 		const struct peer_row *node = &step->nodes.rows[i];
-		const char *full = why_full(node, step->options->keep_free_bytes, step->mem);
+		const char *full = why_full(step, node);
 
 		if (node_list_is_down(node, step->nodes))
 			add_node(step, ATTENTION_NODES_DOWN, node, why_down(node, step->mem),

@@ -116,7 +116,7 @@ static bool fail_for_space(struct node *node, struct task *t, struct err *err)
 {
 	if (t->fetch.limit != FETCH_LIMIT_NONE)
 		return limits_fail(node, t, err);
-	return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
+	return node_fail(node, t, FAILURE_NO_SPACE, space_refusal(node), err);
 }
 
 /* A count reads every block, so it is not repeated with each retry of one order. */
@@ -142,7 +142,8 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 	sync_refresh_requests(node, t);
 	t->root.fetching = widen_pins_root_first(t);
 	limits_begin(node, t);
-	if (node->disk_full && !t->untried) /* a pin of blocks that are there needs little space */
+	if (node_cannot_write(node) &&
+	    !t->untried) /* a pin of blocks that are there needs little space */
 		return fail_for_space(node, t, err);
 	if (t->fetch.limit == FETCH_LIMIT_NONE)
 		node_dial_origins(node, t);
@@ -442,7 +443,7 @@ static bool after_cancel(struct node *node, struct task *t, const struct kubo_do
 {
 	if (t->fetch.is_stopped && !t->to_judge)
 		return node_begin(node, t, err);
-	if (t->to_judge || (node->disk_full && !t->untried)) {
+	if (t->to_judge || (node_cannot_write(node) && !t->untried)) {
 		node_queue(node, t);
 		return true;
 	}

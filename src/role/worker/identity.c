@@ -79,6 +79,8 @@ static void drop_work(struct node *node)
 	node->protection.op = 0;
 	protect_reset(node);
 	node->syncing = node->subscribed = false;
+	node->faults = (struct node_faults){ 0 };
+	jobs_clear_peer(w->jobs, node->peer_no);
 	node->peer_no = 0;
 	node->knows_epoch = node->checked = false;
 	node->epoch = 0;
@@ -351,7 +353,7 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.url = slice_str(node->options.kubo.url),
 		.agent = slice_str(node->agent),
 		.down_reason = slice_str(node->down_reason),
-		.free_bytes = node->disk_full ? 0 : node->free_bytes,
+		.free_bytes = node_cannot_write(node) ? 0 : node->free_bytes,
 		.used_bytes = node->used_bytes,
 		.capacity_bytes = node->capacity_bytes,
 		.measured_at = not_after_now(node, &node->measured_at),
@@ -434,6 +436,10 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 	}
 	if (done->id == node->empty_block_op) {
 		node->empty_block_op = 0;
+		return true;
+	}
+	if (done->kind == KUBO_SELF_TEST) {
+		faults_done(node, done);
 		return true;
 	}
 	if (done->kind == KUBO_BLOCK_PUT) {

@@ -335,6 +335,8 @@ static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *
 		inv->foreign += first;
 		return true;
 	}
+	if (cid_eq(&cid, &node->faults.pin)) /* its test removes it */
+		return true;
 	ours = pin_name_is_ours(node->worker->pin_name, pin->name);
 	if (first)
 		note_pin(inv, &cid, ours);

@@ -359,7 +359,7 @@ bool limits_step(struct node *node, int64_t *due_us, struct err *err)
 		limits->has_news = false;
 		stop_fetches(node);
 	}
-	if (limits->may_have_limited && node->state == NODE_UP && !node->disk_full) {
+	if (limits->may_have_limited && node->state == NODE_UP && !node_cannot_write(node)) {
 		if (node_mono_us(node) >= limits->resume_at)
 			resume_fetches(node);
 		if (limits->resume_at < *due_us)

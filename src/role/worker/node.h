@@ -15,6 +15,7 @@
 #include <stdatomic.h>
 
 #include "role/worker/direct_pins.h"
+#include "role/worker/faults.h"
 #include "role/worker/limits.h"
 #include "role/worker/owner_bounds.h"
 #include "role/worker/partial.h"
@@ -174,6 +175,8 @@ struct node {
 	struct leftover *leftovers; /* likewise; heap, as the owners */
 	size_t n_leftovers;
 
+	struct node_faults faults;
+	struct fault_questions questions;
 	struct node_limits limits;
 	struct protection protection;
 	struct node_collection gc;
@@ -489,6 +492,10 @@ void space_see(struct node *node, enum kubo_outcome outcome);
 /* Writes a test block when that is due. */
 bool space_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 void space_probed(struct node *node, const struct kubo_done *done);
+/* The node can write again: retries the fetches and repairs that have waited for that. */
+void space_resume(struct node *node);
+/* Why a node that cannot write takes no copy.  Tenants read it, so it has no words of Kubo. */
+const char *space_refusal(const struct node *node);
 
 /* For a fetch that has stopped growing: stores the block of an empty file, which it may be waiting for. */
 bool empty_block_offer(struct node *node, const struct task *t, struct err *err) MUST_CHECK;

@@ -116,8 +116,8 @@ bool repair_begin(struct node *node, struct task *t, struct err *err)
 		return false;
 	if (denied)
 		return node_fail(node, t, FAILURE_DENIED, denied, err);
-	if (t->damaged && node->disk_full)
-		return node_fail(node, t, FAILURE_NO_SPACE, "the node's disk is full", err);
+	if (t->damaged && node_cannot_write(node))
+		return node_fail(node, t, FAILURE_NO_SPACE, space_refusal(node), err);
 	t->to_judge = false;
 	if (lacks_slot || node_gc_holds(node)) {
 		node_retry_at(node, t, node_mono_us(node) + policy->retry.min_us);

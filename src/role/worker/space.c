@@ -90,6 +90,17 @@ static void retry(void *node, struct task *t)
 	node_queue(node, t);
 }
 
+void space_resume(struct node *node)
+{
+	journal_each(&node->journal, retry, node);
+	repair_reconsider(node);
+}
+
+const char *space_refusal(const struct node *node)
+{
+	return node->disk_full ? "the node's disk is full" : "the node cannot write";
+}
+
 void space_probed(struct node *node, const struct kubo_done *done)
 {
 	node->probe_op = 0;
@@ -98,8 +109,7 @@ void space_probed(struct node *node, const struct kubo_done *done)
 	if (done->outcome == KUBO_OK && node->disk_full) {
 		log_info("the disk of node %s has space again", node->peer_id);
 		node->disk_full = false;
-		node->news = true;
-		journal_each(&node->journal, retry, node);
+		faults_require_pin(node);
 	} else if (!node->disk_full) {
 		node->false_alarms++;
 	}

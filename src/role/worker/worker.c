@@ -9,7 +9,7 @@
 #include "role/worker/node.h"
 
 #define TAKE_MAX        256               /* assignments taken at once */
-#define OWN_CALLS       8                 /* signs of life, lists and a collection: on one node */
+#define OWN_CALLS       9                 /* signs of life, lists and a collection: on one node */
 #define RESULTS_MAX     256               /* of Kubo calls, before the nodes have their turn */
 #define QUICK_FETCH_US  (200 * US_PER_MS) /* an earlier report comes with the end of its fetch */
 #define RESOLVE_LOOK_US (20 * US_PER_MS)  /* between two looks at names being looked up */
@@ -317,6 +317,8 @@ static bool finish(struct worker *w, const struct kubo_done *done, struct err *e
 		xfree(call);
 	}
 	assert(ended.node->worker == w);
+	if (!ended.orphan)
+		faults_see(ended.node, done);
 	if (ended.newcomer)
 		return contest_take(ended.newcomer, ended.node, ended.sampled, done, err);
 	if (ended.query) {
@@ -373,8 +375,11 @@ static void show(struct worker *w)
 			.damaged = node->counts.damaged,
 			.missing = node->counts.missing,
 			.disk_full = node->disk_full,
+			.cannot_write = node_cannot_write(node),
+			.is_faulty = node->faults.failing != 0,
 			.unpinned_bytes = node->unpinned_bytes,
 		};
+		faults_publish(w->nodes[i]);
 		if (node->verify_ordered)
 			s->verification = (struct verification){ .state = VERIFY_QUEUED,
 								 .deep = node->deep_ordered };
@@ -434,6 +439,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	expect(node_heartbeat(node, now, &why), &ok, err, &why);
 	expect(space_step(node, due_us, &why), &ok, err, &why);
+	expect(faults_step(node, due_us, &why), &ok, err, &why);
 	expect(limits_step(node, due_us, &why), &ok, err, &why);
 	expect(tell_health(node, now, &why), &ok, err, &why);
 	expect(take_assignments(node, &more_msgs, &why), &ok, err, &why);
@@ -568,7 +574,7 @@ bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 		const struct worker_node *shown = &w->shown[i];
 
 		if (shown->peer_no != peer_no || shown->state != NODE_UP || shown->gc != GC_NONE ||
-		    shown->disk_full)
+		    shown->cannot_write)
 			continue;
 		*out = (struct worker_loan){ w->nodes[i]->options.kubo, w->pin_name, w->nodes[i] };
 		atomic_fetch_add(&out->node->gc.loans, 1);

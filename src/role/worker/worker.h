@@ -47,6 +47,7 @@
 #include "base/rand.h"
 #include "bus/bus.h"
 #include "kubo/kubo.h"
+#include "kubo/self_test.h"
 #include "model/origin_filter.h"
 #include "reconcile/reconcile.h"
 #include "role/coordinator/cluster.h"
@@ -185,6 +186,8 @@ struct worker_node { /* a copy, for status pages and metrics */
 	unsigned
 		missing; /* pins that it has lost, and that are not fetched or marked as damaged yet */
 	bool disk_full;
+	bool cannot_write; /* for that or another reason; it reports no free space meanwhile */
+	bool is_faulty;    /* it fails the test of some command */
 	uint64_t unpinned_bytes; /* at least so many, at the last comparison; 0: none or unknown */
 	int64_t clock_skew_us;   /* how far a remote worker's clock is ahead of the server's */
 };
@@ -261,6 +264,13 @@ bool worker_order_verify(struct worker *w, uint32_t peer_no, const struct verify
 
 /* From any thread: a call on that peer's node has failed for lack of space. */
 void worker_note_disk_full(struct worker *w, uint32_t peer_no);
+
+enum node_blame { BLAME_PENDING, BLAME_INPUT, BLAME_NODE };
+
+/* From any thread: who has caused the failure of a command on that peer's node.  The first call, with *question 0,
+ * orders the command's test.  Repeat the call while the answer is BLAME_PENDING. */
+enum node_blame worker_blame(struct worker *w, uint32_t peer_no, enum self_test test,
+			     uint64_t *question);
 
 struct worker_fetch {
 	uint32_t peer_no;

@@ -180,7 +180,9 @@ static void write_peer_members(struct call *c, struct json_writer *w, const stru
 		json_key_u64(w, "free_bytes", row->free_bytes);
 		json_key_u64(w, "used_bytes", row->used_bytes);
 		json_key_u64(w, "capacity_bytes", row->capacity_bytes);
-		if (peer_disk_is_full(row))
+		if (peer_cannot_write(row))
+			json_key_bool(w, "cannot_write", true);
+		if (nodes_write_fault(c->api->options.nodes, row) == WRITE_DISK_FULL)
 			json_key_bool(w, "disk_full", true);
 	}
 	json_key_time_if(w, "last_seen", row->last_seen);

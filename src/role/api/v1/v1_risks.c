@@ -52,7 +52,8 @@ bool v1_risks(struct call *c, struct err *err)
 		json_key_u64(&w, "damaged_copies",
 			     nodes_get(c->api->options.nodes, row->peer_no, &node) ? node.damaged
 										   : 0);
-		json_key_bool(&w, "disk_full", peer_disk_is_full(row));
+		json_key_bool(&w, "disk_full",
+			      nodes_write_fault(c->api->options.nodes, row) == WRITE_DISK_FULL);
 		json_key_u64(&w, "used_bytes", row->used_bytes);
 		json_key_u64(&w, "reclaimable_bytes", garbage.bytes);
 		json_end_object(&w);

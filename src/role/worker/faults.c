@@ -1,0 +1,204 @@
+#include "role/worker/faults.h"
+
+#include "base/log.h"
+#include "model/root_block.h"
+#include "role/worker/node.h"
+
+#define PASSED_PAUSE \
+	6 /* in reports; a tenant's failing pin keeps prompting tests, and some leave a block */
+
+/* These wait for Kubo's lock during a collection. */
+#define TESTS_THAT_WRITE (TESTS_FOR_COPIES | TESTS_OF_UPLOADS | TEST_BIT(TEST_PIN_RM))
+#define PIN_TESTS        (TEST_BIT(TEST_PIN_ADD) | TEST_BIT(TEST_PIN_RM))
+
+bool node_cannot_write(const struct node *node)
+{
+	return node->disk_full || node->faults.needs_pin_test ||
+	       (node->faults.failing & TESTS_FOR_COPIES);
+}
+
+void faults_see(struct node *node, const struct kubo_done *done)
+{
+	const enum self_test test =
+		done->outcome == KUBO_OK ? SELF_TESTS : self_test_of(kubo_kind_name(done->kind));
+
+	if (!self_test_doubts(done->outcome, done->text) || done->kind == KUBO_SELF_TEST)
+		return;
+	if (test < SELF_TESTS)
+		node->faults.suspected |= TEST_BIT(test);
+	/* These change blocks too, and pin/add hides the cause when it cannot store one below the root. */
+	if (done->kind == KUBO_PIN_ADD || done->kind == KUBO_REPO_VERIFY ||
+	    done->kind == KUBO_REPO_GC)
+		node->faults.suspected |= TEST_BIT(TEST_BLOCK_PUT);
+}
+
+void faults_require_pin(struct node *node)
+{
+	node->faults.needs_pin_test = true;
+	memset(node->faults.due_at, 0, sizeof(node->faults.due_at));
+}
+
+/* ---- questions of other threads ---- */
+
+/* The caller holds the lock. */
+static struct fault_questions *questions_of(struct worker *w, uint32_t peer_no)
+{
+	for (unsigned i = 0; i < w->n_shown; i++)
+		if (w->shown[i].peer_no == peer_no && w->shown[i].state == NODE_UP)
+			return &w->nodes[i]->questions;
+	return NULL;
+}
+
+enum node_blame worker_blame(struct worker *w, uint32_t peer_no, enum self_test test,
+			     uint64_t *question)
+{
+	const bool is_new = *question == 0;
+	enum node_blame blame = BLAME_PENDING;
+	struct fault_questions *q;
+
+	pthread_mutex_lock(&w->lock);
+	q = questions_of(w, peer_no);
+	if (!q || (q->failing & TEST_BIT(test))) {
+		blame = BLAME_NODE;
+	} else if (is_new) {
+		q->tests |= TEST_BIT(test);
+		*question = ++q->asked;
+	} else if (q->answered >= *question) {
+		blame = BLAME_INPUT;
+	}
+	pthread_mutex_unlock(&w->lock);
+	if (is_new)
+		worker_knock(w);
+	return blame;
+}
+
+void faults_publish(struct node *node)
+{
+	node->questions.failing = node->faults.failing;
+	if (node->faults.round == 0)
+		node->questions.answered = node->questions.in_round;
+}
+
+/* ---- rounds ---- */
+
+static uint32_t take_questions(struct node *node)
+{
+	struct fault_questions *q = &node->questions;
+	uint32_t tests;
+
+	pthread_mutex_lock(&node->worker->lock);
+	/* A verdict against the node waits for the end of the step, when the node's state shows it too. */
+	if (q->failing == node->faults.failing)
+		q->answered = q->in_round;
+	tests = q->tests;
+	q->tests = 0;
+	q->in_round = q->asked;
+	pthread_mutex_unlock(&node->worker->lock);
+	return tests;
+}
+
+static void begin_round(struct node *node, int64_t *due_us)
+{
+	struct node_faults *f = &node->faults;
+	const uint32_t allowed = node_gc_holds(node) ? ~TESTS_THAT_WRITE : UINT32_MAX;
+	const uint32_t wanted = allowed & (f->suspected | f->failing |
+					   (f->needs_pin_test ? TEST_BIT(TEST_PIN_ADD) : 0));
+
+	f->round = allowed & take_questions(node);
+	for (enum self_test test = 0; wanted >> test; test++) {
+		if (!(wanted & TEST_BIT(test)))
+			continue;
+		if (f->due_at[test] <= node_mono_us(node))
+			f->round |= TEST_BIT(test);
+		else if (f->due_at[test] < *due_us)
+			*due_us = f->due_at[test];
+	}
+	if (f->round & PIN_TESTS)
+		f->round |= PIN_TESTS;
+	f->suspected &= ~f->round;
+}
+
+bool faults_step(struct node *node, int64_t *due_us, struct err *err)
+{
+	static const struct cid nothing = { .len = 4, .bytes = { 1, CODEC_RAW, 0, 0 } };
+	struct node_faults *f = &node->faults;
+	struct rand *rand = node->worker->options.rand;
+	char pin[CID_TEXT_MAX];
+
+	if (f->op || node->state != NODE_UP)
+		return true;
+	if (f->round == 0)
+		begin_round(node, due_us);
+	if (f->round == 0)
+		return true;
+	if (f->pin.len == 0)
+		(void)root_block_anchor(&nothing, rand_u64(rand), &f->pin);
+	cid_text(&f->pin, 0, pin);
+	f->running = (enum self_test)__builtin_ctz(f->round);
+	return node_call(node, NULL,
+			 (struct kubo_op){ .kind = KUBO_SELF_TEST,
+					   .test = f->running,
+					   .nonce = rand_u64(rand),
+					   .cid = pin,
+					   .name = node->worker->pin_name,
+					   .addr = node->peer_id },
+			 &f->op, err);
+}
+
+static struct job_run job_of(const struct node *node, enum self_test test)
+{
+	return (struct job_run){ .job = TEST_BIT(test) & TESTS_FOR_COPIES ? JOB_WRITE : JOB_COMMAND,
+				 .peer = node->peer_no,
+				 .subject = slice_str(self_test_name(test)),
+				 .at_once = true };
+}
+
+static void fail_test(struct node *node, enum self_test test, const char *reason)
+{
+	struct node_faults *f = &node->faults;
+
+	if (!(f->failing & TEST_BIT(test))) {
+		log_warn("node %u fails the test of %s: %s", node->peer_no, self_test_name(test),
+			 reason);
+		if (TEST_BIT(test) & TESTS_OF_UPLOADS) /* it may take no copies either */
+			f->round |= TEST_BIT(TEST_BLOCK_PUT) | PIN_TESTS;
+	}
+	f->failing |= TEST_BIT(test);
+	jobs_fail(node->worker->jobs, job_of(node, test), reason);
+}
+
+static void pass_test(struct node *node, enum self_test test)
+{
+	struct node_faults *f = &node->faults;
+
+	if (f->failing & TEST_BIT(test))
+		log_info("node %u passes the test of %s again", node->peer_no,
+			 self_test_name(test));
+	f->failing &= ~TEST_BIT(test);
+	f->needs_pin_test &= test != TEST_PIN_ADD;
+	f->due_at[test] = node_mono_us(node) + PASSED_PAUSE * node->worker->policy.report_us;
+	jobs_clear(node->worker->jobs, job_of(node, test));
+}
+
+void faults_done(struct node *node, const struct kubo_done *done)
+{
+	struct node_faults *f = &node->faults;
+	const bool could_write = !node_cannot_write(node);
+	const enum self_test test = f->running;
+
+	f->op = 0;
+	f->round &= ~TEST_BIT(test);
+	f->due_at[test] = node_mono_us(node) + node->worker->policy.report_us;
+	if (self_test_doubts(done->outcome, done->text))
+		fail_test(node, test, done->text);
+	else if (node_trouble(done->outcome) || done->outcome == KUBO_TIMED_OUT)
+		f->suspected |= TEST_BIT(test) & TESTS_THAT_WRITE; /* its pin may be left */
+	else
+		pass_test(node, test);
+	node->space_suspected |= done->outcome == KUBO_DISK_FULL && test == TEST_BLOCK_PUT;
+	if (could_write == !node_cannot_write(node))
+		return;
+	node->news = true;
+	if (!could_write)
+		space_resume(node);
+}
