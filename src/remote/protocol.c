@@ -86,6 +86,8 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->gc_at = node->gc_at;
 	s->gc_collected = node->gc_collected;
 	s->gc_failed = node->gc_failed;
+	s->gc_error = arena_printf(mem, "%s", node->gc_error);
+	s->gc_postponed = node->gc_postponed;
 	s->verify_started_at = node->verification.started_at;
 	s->verify_finished_at = node->verification.finished_at;
 	s->verify_found = node->verification.found;
@@ -126,6 +128,7 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.gc_at = state->gc_at,
 		.gc_collected = state->gc_collected,
 		.gc_failed = state->gc_failed,
+		.gc_postponed = state->gc_postponed,
 		.verification.started_at = state->verify_started_at,
 		.verification.finished_at = state->verify_finished_at,
 		.verification.found = state->verify_found,
@@ -148,6 +151,7 @@ struct worker_node pb_to_node(const PbNodeState *state)
 	};
 
 	snprintf(node.peer_id, sizeof(node.peer_id), "%s", state->peer_id);
+	snprintf(node.gc_error, sizeof(node.gc_error), "%s", state->gc_error);
 	snprintf(node.url, sizeof(node.url), "%s", state->url);
 	snprintf(node.down_reason, sizeof(node.down_reason), "%s", state->down_reason);
 	return node;

@@ -328,6 +328,8 @@ bool node_fail(struct node *node, struct task *t, enum copy_failure failure, con
 					   rand_u64(o->rand));
 	if (failure != FAILURE_NO_SPACE && failure != FAILURE_INVALID)
 		t->partial.facts.limit = FETCH_LIMIT_NONE;
+	if (!c->desired)
+		unpin_report_failure(node, t, text);
 	repair_set_error(t, text);
 	told = node_report(node, t, COPY_ERROR,
 			   err); /* first: the wait is that of what is reported */

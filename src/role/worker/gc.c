@@ -16,6 +16,7 @@
  * on an undecodable block, or if the node is still nearly full.
  */
 #include <assert.h>
+#include <stdio.h>
 
 #include "base/counted.h"
 #include "base/log.h"
@@ -179,10 +180,16 @@ static void drain(struct node *node)
 	node_break_off(node, false);
 }
 
-static void end(struct node *node, bool failed)
+/* `error` is NULL after a success. */
+static void end(struct node *node, const char *error)
 {
+	if (error)
+		jobs_fail(node->worker->jobs, node_job(node, JOB_COLLECTION), error);
+	else
+		jobs_clear(node->worker->jobs, node_job(node, JOB_COLLECTION));
+	(void)snprintf(node->gc.error, sizeof(node->gc.error), "%s", error ? error : "");
 	node->gc.phase = GC_NONE;
-	node->gc.failed = failed;
+	node->gc.failed = error != NULL;
 	node->gc.collected = node->gc.removed;
 	node->gc.ended_at = node_wall_us(node); /* the next one that is due comes later, too */
 	protect_reset(node);
@@ -191,7 +198,7 @@ static void end(struct node *node, bool failed)
 static void give_up(struct node *node, const char *why)
 {
 	log_warn("garbage collection on node %s was skipped: %s", node->peer_id, why);
-	end(node, true);
+	end(node, arena_printf(node->worker->mem, "it was skipped: %s", why));
 }
 
 /* The part of a collection in which nothing is held up yet. */
@@ -275,6 +282,17 @@ bool gc_step(struct node *node, int64_t *due_us, struct err *err)
 	return node->gc.phase != GC_DRAINING || step_draining(node, due_us, err);
 }
 
+/* Kubo names the block but not its pin, so all copies are read (rule R18).  That is not repeated for the same error. */
+static void find_damage(struct node *node, const struct kubo_done *done)
+{
+	if (done->outcome == KUBO_CORRUPT)
+		scrub_note_corrupt(node, true);
+	if (slice_starts_with(slice_str(node->gc.error), done->text) || node->scrub.ordered)
+		return;
+	scrub_restart(node);
+	node->scrub.ordered = true;
+}
+
 static void after_failure(struct node *node, const struct kubo_done *done)
 {
 	if (done->http_status == 200 && !node_trouble(done->outcome) &&
@@ -287,7 +305,9 @@ static void after_failure(struct node *node, const struct kubo_done *done)
 	}
 	log_warn("garbage collection on node %s failed: %s%s", node->peer_id, done->text,
 		 advice(node));
-	end(node, true);
+	if (done->outcome == KUBO_CORRUPT || done->outcome == KUBO_NOT_LOCAL)
+		find_damage(node, done);
+	end(node, arena_printf(node->worker->mem, "%s%s", done->text, advice(node)));
 }
 
 static void after_measuring(struct node *node, bool is_measured)
@@ -306,7 +326,7 @@ static void after_measuring(struct node *node, bool is_measured)
 	log_info("garbage collection on node %s: %s removed", node->peer_id,
 		 counted(node->gc.removed, "block").text);
 	node->news = true;
-	end(node, false);
+	end(node, NULL);
 }
 
 bool gc_done(struct node *node, const struct kubo_done *done, struct err *err)

@@ -416,6 +416,18 @@ static void note_repo(struct node *node, const struct kubo_repo *repo)
 	limits_measured(node);
 }
 
+static void report_measurement(struct node *node, const struct kubo_done *done)
+{
+	const struct job_run run = { .job = JOB_COMMAND,
+				     .peer = node->peer_no,
+				     .subject = SLICE_LIT("repo/stat") };
+
+	if (done->outcome == KUBO_OK)
+		jobs_clear(node->worker->jobs, run);
+	else if (node->state == NODE_UP)
+		jobs_fail(node->worker->jobs, run, done->text);
+}
+
 bool node_answered(struct node *node, const struct kubo_done *done, struct err *err)
 {
 	struct err old;
@@ -447,6 +459,7 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		return true;
 	}
 	if (done->kind == KUBO_REPO_STAT) {
+		report_measurement(node, done);
 		if (done->outcome == KUBO_OK) {
 			node->used_at = node_mono_us(node) - done->took_us;
 			note_repo(node, &done->repo);

@@ -377,6 +377,7 @@ static void conclude(struct node *node)
 		node->checked = node->epoch > 0;
 		node->has_strays = inv->has_strays;
 	}
+	jobs_clear(node->worker->jobs, node_job(node, JOB_INVENTORY));
 	verify_compared(node, true, inv->n);
 	if (inv->for_gc && node->gc.phase == GC_COMPARING)
 		node->gc.compared_at = node_mono_us(node);
@@ -424,12 +425,16 @@ bool inventory_take(struct node *node, const struct kubo_done *done, struct err 
 {
 	const struct worker_policy *policy = &node->worker->policy;
 	struct inventory *inv = node->inventory;
+	struct job_run run = node_job(node, JOB_INVENTORY);
 
 	if (!inv || done->id != inv->op)
 		return true; /* given up meanwhile */
 	if (done->outcome != KUBO_OK) {
 		log_warn("comparing the pins on %s with the store failed: %s", node->peer_id,
 			 done->text);
+		run.at_once =
+			!node_trouble(done->outcome); /* a node that returns is checked at once */
+		jobs_fail(node->worker->jobs, run, done->text);
 		/* From then on it is known that there are suspects. */
 		end(node, inv->phase > COMPARING ? policy->retry.min_us : policy->compare_us);
 		return true;

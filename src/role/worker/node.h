@@ -53,9 +53,10 @@ struct node_collection { /* garbage collection: see gc.c */
 	bool is_postponed; /* for a fetch that cannot be protected; its phase is GC_NONE meanwhile */
 	unsigned runs;     /* of repo/gc in this collection that have succeeded */
 	uint64_t removed;  /* blocks, by those runs */
-	int64_t ended_at;  /* wall; this and the next two describe the last one */
+	int64_t ended_at;  /* wall; this and the next three describe the last one */
 	uint64_t collected;
 	bool failed;
+	char error[JOB_REASON_MAX + 1];
 };
 
 struct task_counts {              /* the tasks in the journal that have the flag of the same name */
@@ -315,6 +316,12 @@ static inline int64_t node_wall_us(const struct node *node)
 	return clock_wall_us(node->worker->options.clock);
 }
 
+/* A job on the whole node that is not retried soon. */
+static inline struct job_run node_job(const struct node *node, const char *job)
+{
+	return (struct job_run){ .job = job, .peer = node->peer_no, .at_once = true };
+}
+
 /* ---- identity.c: who a node is ------------------------------------------------- */
 
 /* Asks for a sign of life when it is time to. */
@@ -404,6 +411,11 @@ bool node_fail_call(struct node *node, struct task *task, const struct kubo_done
 		    struct err *err) MUST_CHECK;
 /* Has the pre-unpin check decide about the task after this step's calls. */
 void node_ask_to_remove(struct node *node, struct task *task, const struct kubo_pin *pin);
+
+/* Reports a failed attempt of a removal to the worker's jobs. */
+void unpin_report_failure(struct node *node, struct task *task, const char *reason);
+/* Ends that report, because the task ends or has another order. */
+void unpin_clear_failure(struct node *node, struct task *task);
 
 /* ---- repair.c: damaged copies ---------------------------------------------------------- */
 

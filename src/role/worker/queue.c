@@ -77,6 +77,7 @@ void node_forget(struct node *node, struct task *t)
 	node_set_missing(node, t, false);
 	node->counts.damaged -= t->damaged;
 	node->counts.untried -= t->untried;
+	unpin_clear_failure(node, t);
 	journal_remove(&node->journal, t);
 }
 
@@ -155,7 +156,9 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 	repair_count(node, t);
 	gc_count(node, t);
 	t->to_judge = false;
-	if (!t->copy.desired)
+	if (t->copy.desired)
+		unpin_clear_failure(node, t);
+	else
 		node_end_rescue(node, t);
 	if (t->op) {
 		t->renewed = true; /* what runs ends first, then the new order is looked at */

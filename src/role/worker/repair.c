@@ -24,6 +24,7 @@
 	"kept, as a corrupt block has no other source; to go on, run `ipfs repo verify --drop` " \
 	"on the node"
 #define UNREADABLE "kept, as the node has unreadable blocks; see the runbook PinfoldCopiesDamaged"
+#define DROP_FAILS "kept, as the node cannot delete corrupt blocks"
 
 void repair_set_error(struct task *t, const char *text)
 {
@@ -225,15 +226,20 @@ static void hurry(void *node, struct task *t)
 }
 
 /* Each run reads the whole repository, so the pause doubles for as long as the cause lasts. */
+static void lengthen_pause(struct node *node)
+{
+	node->drop_pause_us = 2 * node->drop_pause_us + node->worker->policy.retry.min_us;
+	if (node->drop_pause_us > REFUSED_PAUSE_US)
+		node->drop_pause_us = REFUSED_PAUSE_US;
+	node->drop_at += node->drop_pause_us;
+}
+
 static void refuse_drop(struct node *node, const char *why)
 {
 	const bool is_new = !node->drop_refusal;
 
 	node->drop_refusal = why;
-	node->drop_pause_us = 2 * node->drop_pause_us + node->worker->policy.retry.min_us;
-	if (node->drop_pause_us > REFUSED_PAUSE_US)
-		node->drop_pause_us = REFUSED_PAUSE_US;
-	node->drop_at += node->drop_pause_us;
+	lengthen_pause(node);
 	if (is_new)
 		journal_each(&node->journal, hurry, node);
 }
@@ -267,7 +273,7 @@ void repair_sources_known(struct node *node, const struct cid *lacking, size_t n
 		refuse_drop(node, NO_SOURCE);
 		return;
 	}
-	end_refusal(node);
+	node->drop_refusal = NULL; /* its pause stays, because the deletion may fail again */
 	if (node->state != NODE_UP || node_gc_holds(node)) {
 		node->drop_wanted = true;
 		return;
@@ -287,9 +293,7 @@ static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
 			 "delete both",
 			 node->peer_id, counted(found->unreadable, "block").text);
 		refuse_drop(node, UNREADABLE);
-	} else if (found->corrupt == 0) {
-		end_refusal(node);
-	} else if (!sources_begin(node, found)) {
+	} else if (found->corrupt > 0 && !sources_begin(node, found)) {
 		log_warn(
 			"node %s keeps its %" PRIu64
 			" corrupt blocks, which are too many to look for on other nodes; to delete "
@@ -300,6 +304,20 @@ static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
 	return found->corrupt + found->unreadable > 0;
 }
 
+/* It is tried again even if no copy waits for it any more, so that its report ends with its cause. */
+static void fail_drop(struct node *node, const struct kubo_done *done)
+{
+	log_warn("node %s cannot delete its corrupt blocks: %s", node->peer_id, done->text);
+	node->drop_found = false;
+	node->drop_wanted = true;
+	if (node_trouble(done->outcome)) {
+		lengthen_pause(node);
+		return;
+	}
+	jobs_fail(node->worker->jobs, node_job(node, JOB_DROP), done->text);
+	refuse_drop(node, DROP_FAILS);
+}
+
 void repair_dropped(struct node *node, const struct kubo_done *done)
 {
 	const bool dropped_before = node->drop_found, dropping = node->dropping;
@@ -308,12 +326,15 @@ void repair_dropped(struct node *node, const struct kubo_done *done)
 	node->drop_op = 0;
 	node->dropping = false;
 	node->drop_at = node_mono_us(node) + DROP_PAUSE * done->took_us;
-	if (done->outcome != KUBO_OK)
-		log_warn("node %s cannot delete its corrupt blocks: %s", node->peer_id, done->text);
-	else if (!dropping && follow_dry_run(node, &done->verified))
+	if (done->outcome != KUBO_OK) {
+		fail_drop(node, done);
 		return;
-	else
-		scrub_note_corrupt(node, false);
+	}
+	if (!dropping && follow_dry_run(node, &done->verified))
+		return;
+	end_refusal(node);
+	scrub_note_corrupt(node, false);
+	jobs_clear(node->worker->jobs, node_job(node, JOB_DROP));
 	node->drop_found = deleted > 0;
 	if (node->drop_found)
 		log_info("node %s has deleted %" PRIu64 " corrupt blocks", node->peer_id, deleted);

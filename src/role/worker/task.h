@@ -94,14 +94,15 @@ struct task {
 			    * without a slot, and judged then */
 	bool renewed;      /* the assignment changed while a call was running */
 	bool missing; /* the node has lost its pin; it is neither restored nor marked as damaged */
-	bool was_pinned; /* the store counts it as pinned: report a loss at once */
-	bool lost;       /* the node was found to have lost the pin */
-	bool rescue;     /* its pin was lost, its blocks may be there: no collection before it was
+	bool was_pinned;  /* the store counts it as pinned: report a loss at once */
+	bool lost;        /* the node was found to have lost the pin */
+	bool rescue;      /* its pin was lost, its blocks may be there: no collection before it was
 			    * tried */
-	bool has_pin;    /* its last probe found a pin of the CID */
-	bool untried;    /* see gc_count() */
-	char *hidden;    /* heap; the name of the user's direct pin that ours hides; NULL: none */
-	bool owed;       /* that pin is gone with ours: it is to be put back */
+	bool has_pin;     /* its last probe found a pin of the CID */
+	bool untried;     /* see gc_count() */
+	char *hidden;     /* heap; the name of the user's direct pin that ours hides; NULL: none */
+	bool unpin_fails; /* it is a subject of JOB_UNPIN */
+	bool owed;        /* that pin is gone with ours: it is to be put back */
 	struct kubo_progress furthest; /* of all its fetches */
 	uint64_t used_before;          /* by the node, when its fetch began */
 	uint64_t left_bytes;           /* that were counted as its owner's leftovers */

@@ -3,6 +3,34 @@
 #include "role/worker/carry.h"
 #include "role/worker/pin_name.h"
 
+static struct job_run job_of(const struct node *node, const struct task *t, char text[CID_TEXT_MAX])
+{
+	return (struct job_run){ .job = JOB_UNPIN,
+				 .peer = node->peer_no,
+				 .subject = SLICE_OF(text, cid_text(&t->cid, 0, text)),
+				 .at_once = t->copy.attempts > JOB_FAILURES_MIN };
+}
+
+/* A tenant can pin and remove a CID that Kubo refuses to look up.  Such a copy takes no space. */
+void unpin_report_failure(struct node *node, struct task *t, const char *reason)
+{
+	char text[CID_TEXT_MAX];
+
+	if (t->step == TASK_PROBING && !copy_was_held(&t->copy))
+		return;
+	t->unpin_fails = true;
+	jobs_fail(node->worker->jobs, job_of(node, t, text), reason);
+}
+
+void unpin_clear_failure(struct node *node, struct task *t)
+{
+	char text[CID_TEXT_MAX];
+
+	if (t->unpin_fails)
+		jobs_clear(node->worker->jobs, job_of(node, t, text));
+	t->unpin_fails = false;
+}
+
 /* Our pin is gone.  The user's own that it hid, if any, comes back. */
 static bool removed(struct node *node, struct task *t, struct err *err)
 {

@@ -369,6 +369,7 @@ static void show(struct worker *w)
 			.gc_at = node->gc.ended_at,
 			.gc_collected = node->gc.collected,
 			.gc_failed = node->gc.failed,
+			.gc_postponed = node->gc.is_postponed,
 			.verification = node->verification,
 			.scrubs = true,
 			.scrubbed = node->scrub.counts,
@@ -384,6 +385,7 @@ static void show(struct worker *w)
 			s->verification = (struct verification){ .state = VERIFY_QUEUED,
 								 .deep = node->deep_ordered };
 		snprintf(s->peer_id, sizeof(s->peer_id), "%s", node->peer_id);
+		memcpy(s->gc_error, node->gc.error, sizeof(s->gc_error));
 		snprintf(s->url, sizeof(s->url), "%s", node->options.kubo.url);
 		snprintf(s->down_reason, sizeof(s->down_reason), "%s", node->down_reason);
 	}

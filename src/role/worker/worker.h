@@ -179,6 +179,8 @@ struct worker_node { /* a copy, for status pages and metrics */
 	int64_t gc_at;         /* wall; end of the last collection, 0 = none since the start */
 	uint64_t gc_collected; /* blocks it removed */
 	bool gc_failed;        /* it failed or was abandoned */
+	char gc_error[JOB_REASON_MAX + 1]; /* why; empty from a worker of an earlier release */
+	bool gc_postponed;                 /* the next one waits for a fetch */
 	struct verification verification;
 	bool scrubs;                  /* false: its worker is of an earlier release */
 	struct scrub_counts scrubbed; /* since the start */

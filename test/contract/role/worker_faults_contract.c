@@ -1,0 +1,122 @@
+/* Errors that nobody foresaw: who is blamed, and what the worker reports (rule R19). */
+#include "contract/role/worker_roles.h"
+
+static size_t failing(struct roles *r, const char *job)
+{
+	const struct job_failures list = jobs_failing(worker_jobs(r->worker), r->mem);
+	size_t n = 0;
+
+	for (size_t i = 0; i < list.n; i++)
+		n += !job || strcmp(list.at[i].job, job) == 0;
+	return n;
+}
+
+static uint64_t calls(struct roles *r, enum kubo_kind kind)
+{
+	return fake_kubo_seen(r->fake, 0)->calls[kind];
+}
+
+static void copies_leave_a_node_that_cannot_pin(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+
+	fake_kubo_knobs(r->fake, 0)->broken = "pin/add";
+	for (unsigned i = 0; i < 10; i++)
+		roles_pin(r, "ada", i, NULL);
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(failing(r, JOB_WRITE), 1);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 1), 10);
+	fake_kubo_knobs(r->fake, 0)->broken = NULL;
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(failing(r, NULL), 0);
+	assert_false(node_cannot_write(r->worker->nodes[0]));
+}
+
+static void a_tenants_cid_marks_no_node(void **state UNUSED)
+{
+	static const char *const commands[] = { "pin/add", "pin/ls" };
+
+	for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
+		CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+		struct ulid id;
+
+		*fake_kubo_knobs(r->fake, 0) =
+			(struct fake_kubo_knobs){ .broken = commands[i],
+						  .broken_for = roles_text(r, 0) };
+		id = roles_pin(r, "ada", 0, NULL);
+		roles_run(r, 50 * US_PER_S);
+		assert_in_range(calls(r, KUBO_SELF_TEST), 1, 3);
+		roles_unpin(r, "ada", id);
+		roles_run(r, 30 * US_PER_MIN);
+		assert_int_equal(failing(r, NULL), 0);
+	}
+}
+
+static void a_disk_with_new_space_must_also_take_a_pin(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct worker_loan loan;
+
+	fake_kubo_knobs(r->fake, 0)->disk_full = true;
+	worker_note_disk_full(r->worker, PEER);
+	roles_run(r, US_PER_S);
+	*fake_kubo_knobs(r->fake, 0) = (struct fake_kubo_knobs){ .broken = "pin/add" };
+	for (unsigned i = 0; i < 60; i++) {
+		roles_run(r, US_PER_S);
+		assert_false(worker_lend(r->worker, PEER, &loan));
+	}
+	assert_false(r->worker->nodes[0]->disk_full);
+	assert_int_equal(failing(r, JOB_WRITE), 1);
+}
+
+static void one_good_unpin_does_not_clear_a_stuck_one(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	const struct ulid stuck = roles_pin(r, "ada", 0, NULL), good = roles_pin(r, "ada", 1, NULL);
+
+	roles_run(r, US_PER_S);
+	*fake_kubo_knobs(r->fake, 0) =
+		(struct fake_kubo_knobs){ .broken = "pin/rm", .broken_for = roles_text(r, 0) };
+	roles_unpin(r, "ada", stuck);
+	roles_run(r, 10 * US_PER_MIN);
+	roles_unpin(r, "ada", good);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 1);
+	assert_int_equal(failing(r, JOB_UNPIN), 1);
+	roles_pin(r, "ada", 0, NULL);
+	roles_run(r, US_PER_S);
+	assert_int_equal(failing(r, NULL), 0);
+}
+
+static void a_failed_deletion_backs_off(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+
+	roles_pin(r, "ada", 0,
+		  &(struct pin_ask){ .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 });
+	roles_run(r, US_PER_S);
+	fake_kubo_knobs(r->fake, 0)->broken = "repo/verify";
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_CORRUPT);
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	roles_run(r, US_PER_H);
+	assert_int_equal(failing(r, JOB_DROP), 1);
+	assert_in_range(calls(r, KUBO_REPO_VERIFY), 2, 12);
+	fake_kubo_knobs(r->fake, 0)->broken = NULL;
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(failing(r, NULL), 0);
+	assert_true(fake_kubo_has(r->fake, 0, roles_text(r, 0)));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(copies_leave_a_node_that_cannot_pin),
+		cmocka_unit_test(a_tenants_cid_marks_no_node),
+		cmocka_unit_test(a_disk_with_new_space_must_also_take_a_pin),
+		cmocka_unit_test(one_good_unpin_does_not_clear_a_stuck_one),
+		cmocka_unit_test(a_failed_deletion_backs_off),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
