@@ -23,6 +23,17 @@ static void report_database(void *server, struct findings *found)
 	cluster_store_report(((struct server *)server)->cluster_store, found);
 }
 
+static void list_worker_jobs(void *server, job_report_fn *each, void *ctx)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct server *s = server;
+	const struct job_failures own =
+		jobs_failing(s->worker ? worker_jobs(s->worker) : NULL, mem);
+
+	each(ctx, &own);
+	fleet_failing_jobs(hub_fleet(s->hub), each, ctx);
+}
+
 void attention_offer(struct server *s, const struct owner_bounds *bounds, struct api_options *api)
 {
 	s->attention = attention_new(&(struct attention_options){
@@ -42,6 +53,8 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.copies = count_backlog,
 		.unplaced = api->orders.unplaced,
 		.database = s->cluster_store ? report_database : NULL,
+		.report_id = s->cluster_store ? job_watch_id(s->job_watch) : NULL,
+		.worker_jobs = list_worker_jobs,
 		.ctx = s,
 	});
 	api->attention = s->attention;

@@ -37,6 +37,8 @@ static const struct check {
 	{ .name = "unfinished pins", .run = check_unfinished, .every_us = USUAL_US },
 	{ .name = "lost+found", .run = check_lost_found, .every_us = USUAL_US },
 	{ .name = "nodes", .run = check_nodes, .every_us = URGENT_US },
+	{ .name = "jobs", .run = check_jobs, .every_us = URGENT_US },
+	{ .name = "jobs of other processes", .run = check_stored_jobs, .every_us = USUAL_US },
 	{ .name = "node setup", .run = check_node_setup, .every_us = URGENT_US },
 	{ .name = "garbage", .run = check_garbage, .every_us = USUAL_US },
 	{ .name = "drains", .run = check_drains, .every_us = USUAL_US },
@@ -111,12 +113,11 @@ static void collect(void *attention, struct metrics *metrics)
 	}
 }
 
-/* It names a node or a check, but nothing that belongs to an owner. */
+/* It names nothing that belongs to an owner. */
 static void log_begin(const struct attention_item *item, struct arena *mem)
 {
 	const struct subject *first = &item->subjects[0];
-	const bool named = item->n_subjects > 0 &&
-			   (first->type == SUBJECT_NODE || first->type == SUBJECT_CHECK);
+	const bool named = item->n_subjects > 0 && subject_is_of_service(first->type);
 	const char *example = "";
 	LOG_FIELD("attention", "%s", attention_kind(item->code)->name);
 	LOG_FIELD("severity", "%s", severity_name(item->severity));
@@ -160,13 +161,15 @@ static void publish(struct attention *a)
 	bool complete = true;
 
 	for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
+		CLEANUP(findings_free) struct findings *own = findings_new();
 		const struct check_state *state = &a->states[i];
 
 		complete &= state->current;
 		if (state->last)
-			findings_merge(all, state->last, false);
+			findings_merge(own, state->last, false);
 		if (state->running)
-			findings_merge(all, state->running, true);
+			findings_merge(own, state->running, true);
+		findings_add_all(all, own);
 		if (state->failure.code)
 			findings_add_subject(
 				all, ATTENTION_CHECKS_FAILED,

@@ -12,6 +12,7 @@
 #include "planning/unplaced.h"
 #include "role/attention/backlog.h"
 #include "role/attention/findings.h"
+#include "service/job_reports.h"
 #include "service/leftovers.h"
 #include "service/owners.h"
 #include "service/peers.h"
@@ -29,6 +30,8 @@ struct attention_options { /* what they point to outlives the list */
 	bool needs_backups;         /* the store is embedded and on disk */
 	bool gateway_serves_stored;
 	int64_t max_traffic; /* of an owner without a cap of its own */
+	const char *
+		report_id; /* of this process's stored failing jobs; NULL: it is alone on its store */
 
 	/* Numbers of all servers together.  Each may be NULL. */
 	uint64_t (*held_back)(void *ctx);
@@ -36,6 +39,8 @@ struct attention_options { /* what they point to outlives the list */
 	struct unplaced_seen (*unplaced)(void *ctx, size_t max, struct arena *mem);
 	/* Adds the items of a cluster store's database, without waiting for it.  May be NULL. */
 	void (*database)(void *ctx, struct findings *found);
+	/* Calls `each` with the failing jobs of each worker.  May be NULL. */
+	void (*worker_jobs)(void *ctx, job_report_fn *each, void *each_ctx);
 	void *ctx;
 };
 

@@ -11,19 +11,24 @@
 #define GARBAGE_MIN  (UINT64_C(4) << 20)
 #define DRAIN_SAMPLE 200 /* copies of a draining node */
 
+struct subject check_node_subject(const struct peer_row *node, struct arena *mem)
+{
+	return (struct subject){
+		.type = SUBJECT_NODE,
+		.id = node->peer_id,
+		.name = node->name.len > 0 ? node->name
+					   : slice_str(arena_printf(mem, "%" PRIu32, node->peer_no))
+	};
+}
+
 static void add_node(struct check_step *step, enum attention_code code, const struct peer_row *node,
 		     const char *detail, const char *remedy)
 {
-	findings_add_subject(
-		step->found, code,
-		(struct subject){ .type = SUBJECT_NODE,
-				  .id = node->peer_id,
-				  .name = node->name.len > 0
-						  ? node->name
-						  : slice_str(arena_printf(step->mem, "%" PRIu32,
-									   node->peer_no)),
-				  .detail = slice_str(detail),
-				  .remedy = slice_str(remedy) });
+	struct subject subject = check_node_subject(node, step->mem);
+
+	subject.detail = slice_str(detail);
+	subject.remedy = slice_str(remedy);
+	findings_add_subject(step->found, code, subject);
 }
 
 static const char *why_down(const struct peer_row *node, struct arena *mem)

@@ -35,7 +35,7 @@ static const char *restore_detail(const struct check_step *step, const struct ho
 				step->mem, "%s%s %.*s", nodes,
 				*nodes ? ","
 				       : " The pins of these nodes have not been checked since:",
-				SLICE_FMT(node->name.len > 0 ? node->name : node->peer_id));
+				SLICE_FMT(check_node_subject(node, step->mem).name));
 	}
 	return arena_printf(step->mem, "It was restored at %s.%s%s",
 			    time_of(holds->restored_at, step->mem), nodes, *nodes ? "." : "");

@@ -22,12 +22,23 @@ struct findings {
 
 const char *subject_type_name(enum subject_type type)
 {
-	static const char *const names[SUBJECT_TYPES] = {
-		"pin", "node", "owner", "invoice", "webhook", "follow", "check", "transfer"
-	};
+	static const char *const names[SUBJECT_TYPES] = { "pin",     "node",       "owner",
+							  "invoice", "webhook",    "follow",
+							  "check",   "transfer",   "job",
+							  "copy",    "certificate" };
 
 	assert(type < SUBJECT_TYPES);
 	return names[type];
+}
+
+bool subject_is_of_service(enum subject_type type)
+{
+	static const bool types[SUBJECT_TYPES] = { [SUBJECT_NODE] = true,
+						   [SUBJECT_CHECK] = true,
+						   [SUBJECT_JOB] = true,
+						   [SUBJECT_CERTIFICATE] = true };
+
+	return types[type];
 }
 
 struct findings *findings_new(void)
@@ -116,6 +127,23 @@ void findings_merge(struct findings *into, const struct findings *from, bool par
 	for (enum attention_code code = 0; code < ATTENTION_CODES; code++)
 		for (const struct tally *t = map_first(&from->by_owner[code]); t; t = map_next(t))
 			take_if_higher(tally_of(into, code, map_key(t)), t, partial, into->mem);
+}
+
+static void add_to(struct tally *t, const struct tally *from, struct arena *mem)
+{
+	t->count += from->count;
+	t->at_least |= from->at_least;
+	if (from->detail)
+		t->detail = arena_printf(mem, "%s", from->detail);
+	for (size_t i = 0; i < from->n_subjects; i++)
+		keep_subject(t, &from->subjects[i], mem);
+}
+
+void findings_add_all(struct findings *into, const struct findings *from)
+{
+	for (enum attention_code code = 0; code < ATTENTION_CODES; code++)
+		for (const struct tally *t = map_first(&from->by_owner[code]); t; t = map_next(t))
+			add_to(tally_of(into, code, map_key(t)), t, into->mem);
 }
 
 /* ---- items ---- */

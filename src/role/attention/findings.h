@@ -19,11 +19,17 @@ enum subject_type {
 	SUBJECT_FOLLOW,
 	SUBJECT_CHECK,
 	SUBJECT_TRANSFER,
+	SUBJECT_JOB,
+	SUBJECT_COPY,
+	SUBJECT_CERTIFICATE,
 	SUBJECT_TYPES
 };
 
 /* "pin", "node" and so on. */
 const char *subject_type_name(enum subject_type type);
+
+/* Whether subjects of this type never belong to an owner. */
+bool subject_is_of_service(enum subject_type type);
 
 struct subject { /* something that is affected; every text but `id` may be empty */
 	enum subject_type type;
@@ -53,6 +59,9 @@ void findings_add_subject(struct findings *all, enum attention_code code, struct
 
 /* Takes each finding of `from` whose count is higher.  `partial` makes those counts lower bounds. */
 void findings_merge(struct findings *into, const struct findings *from, bool partial);
+
+/* Adds the findings of another check to the counts. */
+void findings_add_all(struct findings *into, const struct findings *from);
 
 struct attention_item {
 	enum attention_code code;

@@ -4,16 +4,34 @@
 
 #define SUMMARY_EXAMPLES 5
 
+/* A switch, so that the compiler asks for the action of a new type. */
+static enum action action_to_see(enum subject_type type)
+{
+	switch (type) {
+	case SUBJECT_NODE:
+	case SUBJECT_CHECK:
+	case SUBJECT_JOB:
+	case SUBJECT_CERTIFICATE:
+		return ACTION_CLUSTER_READ;
+	case SUBJECT_OWNER:
+		return ACTION_USAGE_READ;
+	case SUBJECT_INVOICE:
+	case SUBJECT_TRANSFER:
+		return ACTION_BILLING_READ;
+	case SUBJECT_WEBHOOK:
+		return ACTION_WEBHOOKS_READ;
+	case SUBJECT_PIN:
+	case SUBJECT_COPY:
+	case SUBJECT_FOLLOW:
+	case SUBJECT_TYPES:
+		break;
+	}
+	return ACTION_PINS_READ;
+}
+
 static bool may_see(struct call *c, const struct subject *subject, bool *out, struct err *err)
 {
-	static const enum action needed[SUBJECT_TYPES] = {
-		[SUBJECT_PIN] = ACTION_PINS_READ,         [SUBJECT_NODE] = ACTION_CLUSTER_READ,
-		[SUBJECT_OWNER] = ACTION_USAGE_READ,      [SUBJECT_INVOICE] = ACTION_BILLING_READ,
-		[SUBJECT_WEBHOOK] = ACTION_WEBHOOKS_READ, [SUBJECT_FOLLOW] = ACTION_PINS_READ,
-		[SUBJECT_CHECK] = ACTION_CLUSTER_READ,
-	};
-
-	return call_may(c, needed[subject->type],
+	return call_may(c, action_to_see(subject->type),
 			subject->owner.len > 0 ? subject->owner : ALL_OWNERS, out, err);
 }
 
