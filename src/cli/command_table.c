@@ -332,7 +332,9 @@ const struct command commands[] = {
 	  "until the collection ends. What has arrived of an unfinished pin is kept, unless it "
 	  "exceeds a limit or the node stays nearly full. Only one node collects at a time.",
 	  cmd_peer_gc, 1, MANY, TO_SERVER,
-	  .options = { { "force", NULL, "Also delete what has arrived of unfinished pins." } } },
+	  .options = { { "force", NULL, "Also delete what has arrived of unfinished pins." },
+		       { "wait", NULL, "Wait for the result, and exit with 1 if the collection fails or is skipped." },
+		       { "timeout", "DURATION", "With --wait: stop waiting and fail after this long." } } },
 	{ "peer unbind", "NODE...", "Let a worker with another key or certificate serve a node.",
 	  "Stop the old worker first. The next worker that offers to manage this Kubo node is "
 	  "then accepted.",

@@ -246,6 +246,10 @@ enum exit_code cmd_peer_resume(struct invocation *in)
 
 enum exit_code cmd_peer_gc(struct invocation *in)
 {
+	const enum exit_code code = peer_check_wait(in);
+
+	if (code || is_given(in, "wait"))
+		return code ? code : peer_wait_collected(in);
 	return call_each(in, "POST", "/v1/peers/", is_given(in, "force") ? "/gc?force=true" : "/gc",
 			 NULL, NULL, 0);
 }

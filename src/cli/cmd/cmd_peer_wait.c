@@ -231,3 +231,84 @@ enum exit_code cmd_peer_verify(struct invocation *in)
 
 	return code ? code : for_each_peer(in, verify);
 }
+
+/* ---- garbage collection ---- */
+
+#define UNSEEN_US (15 * US_PER_S) /* after which an order counts as lost with its worker */
+
+static enum exit_code print_collection(struct client *client, const char *name, const json_t *peer)
+{
+	const json_t *report = json_object_get(peer, "collection");
+	struct arena *mem = client->in->mem;
+	const bool ok = member_is(report, "state", "done");
+
+	if (client->json)
+		print_json(peer);
+	else if (ok)
+		printf("Node %s has removed %s.\n", name,
+		       counted(count(report, "blocks"), "block").text);
+	if (!ok)
+		(void)fprintf(stderr, "pinfold: The collection on node %s has failed: %s\n", name,
+			      text_cleaned(member(mem, report, "error", "see its worker's log"),
+					   mem));
+	return ok ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* `previous` is when the collection before this one has finished. */
+static enum exit_code await_collection(struct client *client, const char *name,
+				       const char *previous, int64_t until_us)
+{
+	const char *path = peer_path(client, name, "");
+	int64_t seen_at = mono_us();
+	bool has_said_postponed = false;
+
+	while (mono_us() < until_us && mono_us() - seen_at < UNSEEN_US) {
+		CLEANUP(json) json_t *peer = NULL;
+		const json_t *report;
+		enum exit_code code;
+
+		poll(NULL, 0, POLL_MS);
+		code = client_call(client, "GET", path, NULL, &peer);
+		if (code)
+			return code;
+		report = json_object_get(peer, "collection");
+		if (member_is(report, "state", "running") ||
+		    member_is(report, "state", "postponed"))
+			seen_at = mono_us();
+		else if (report && !member_is(report, "finished", previous))
+			return print_collection(client, name, peer);
+		if (member_is(report, "state", "postponed") && !has_said_postponed) {
+			(void)fputs(
+				"The collection waits for a fetch whose blocks it would delete.\n",
+				stderr);
+			has_said_postponed = true;
+		}
+	}
+	(void)fprintf(stderr, "pinfold: %s\n",
+		      mono_us() >= until_us
+			      ? "Timed out. The collection continues in the background."
+			      : "The collection has no result: its worker has restarted, or the "
+				"server is of an earlier release.");
+	return EXIT_FAILED;
+}
+
+static enum exit_code collect(struct client *client, const char *name, int64_t until_us)
+{
+	CLEANUP(json) json_t *peer = NULL;
+	const char *order = is_given(client->in, "force") ? "/gc?force=true" : "/gc";
+	enum exit_code code = client_call(client, "GET", peer_path(client, name, ""), NULL, &peer);
+
+	if (!code)
+		code = client_call(client, "POST", peer_path(client, name, order), NULL, NULL);
+	if (code)
+		return code;
+	return await_collection(client, name,
+				member(client->in->mem, json_object_get(peer, "collection"),
+				       "finished", ""),
+				until_us);
+}
+
+enum exit_code peer_wait_collected(struct invocation *in)
+{
+	return for_each_peer(in, collect);
+}

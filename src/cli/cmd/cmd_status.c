@@ -292,6 +292,7 @@ enum exit_code cmd_drift(struct invocation *in)
 		{ "CID", "cid", COLUMN_TEXT },     { "PEER|NODE", "peer", COLUMN_PEER },
 		{ "OPEN", "op", COLUMN_TEXT },     { ">ATTEMPTS", "attempts", COLUMN_TEXT },
 		{ "SINCE", "since", COLUMN_WHEN }, { "RETRY", "next_retry", COLUMN_WHEN },
+		{ "ERROR", "error", COLUMN_TEXT },
 	};
 	static const struct column unplaced[] = {
 		{ "CID", "cid", COLUMN_TEXT },

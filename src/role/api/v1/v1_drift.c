@@ -16,7 +16,7 @@ struct drift {
 };
 
 static void write_open(struct json_writer *w, const struct peer_row *peer,
-		       const struct peer_open *row)
+		       const struct peer_open *row, struct slice error)
 {
 	char text[CID_TEXT_MAX];
 	struct err ignored;
@@ -31,7 +31,25 @@ static void write_open(struct json_writer *w, const struct peer_row *peer,
 	json_key_u64(w, "attempts", row->attempts);
 	json_key_time_if(w, "since", row->since);
 	json_key_time_if(w, "next_retry", row->next_at);
+	json_key_str_if(w, "error", error);
 	json_end_object(w);
+}
+
+/* It costs a read, but only for a listed copy that has failed. */
+static struct slice error_of(struct call *c, uint32_t peer_no, const struct peer_open *row,
+			     struct arena *mem)
+{
+	struct cid_view view;
+	struct err err;
+
+	if (row->attempts == 0)
+		return SLICE_LIT("");
+	if (!store_view(c->api->options.store, row->cid, mem, &view, &err))
+		return SLICE_LIT("its error cannot be read from the store");
+	for (size_t i = 0; i < view.n_copies; i++)
+		if (view.copies[i].peer_no == peer_no)
+			return view.copies[i].error;
+	return SLICE_LIT("");
 }
 
 static bool look_peer(struct call *c, const struct peer_row *peer, struct open_copies first,
@@ -60,7 +78,8 @@ static bool look_peer(struct call *c, const struct peer_row *peer, struct open_c
 			surplus += !rows[i].desired;
 			if (total->left > 0) {
 				total->left--;
-				write_open(list, peer, &rows[i]);
+				write_open(list, peer, &rows[i],
+					   error_of(c, peer->peer_no, &rows[i], mem));
 			}
 		}
 		looked += n;

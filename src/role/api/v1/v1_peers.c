@@ -126,6 +126,28 @@ static void write_verification(struct call *c, struct json_writer *w, uint32_t p
 	json_end_object(w);
 }
 
+static void write_collection(struct call *c, struct json_writer *w, uint32_t peer_no)
+{
+	struct worker_node node;
+	const char *state;
+
+	if (!nodes_get(c->api->options.nodes, peer_no, &node))
+		return;
+	if (node.gc != GC_NONE || node.gc_postponed)
+		state = node.gc_postponed ? "postponed" : "running";
+	else if (node.gc_at > 0)
+		state = node.gc_failed ? "failed" : "done";
+	else
+		return;
+	json_key(w, "collection");
+	json_begin_object(w);
+	json_key_cstr(w, "state", state);
+	json_key_time_if(w, "finished", node.gc_at);
+	json_key_u64(w, "blocks", node.gc_collected);
+	json_key_str_if(w, "error", slice_str(node.gc_error));
+	json_end_object(w);
+}
+
 /* A smaller difference may be the delay of the message. */
 static void write_skew(struct call *c, struct json_writer *w, uint32_t peer_no)
 {
@@ -171,6 +193,7 @@ static void write_peer_members(struct call *c, struct json_writer *w, const stru
 		json_key_str_if(w, "url", row->url);
 		json_key_str_if(w, "down_reason", row->down_reason);
 		write_verification(c, w, row->peer_no);
+		write_collection(c, w, row->peer_no);
 		write_skew(c, w, row->peer_no);
 	}
 	if (copies)
