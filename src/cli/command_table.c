@@ -317,6 +317,7 @@ const struct command commands[] = {
 	  "found, lost and repaired, and exits with 1 if a lost pin is not repaired.",
 	  cmd_peer_verify, 1, MANY, TO_SERVER,
 	  .options = { { "deep", NULL, "Also read every block, at scrub.rate, and repair damaged copies." },
+		       { "acknowledge", "ID", "Stop reporting the pins of the store with this id, on all nodes." },
 { "wait", NULL,
 			 "Wait for the check and its repairs, and print the result." },
 		       { "timeout", "DURATION",

@@ -104,6 +104,8 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->disk_full = node->disk_full;
 	s->cannot_write = node->cannot_write;
 	s->is_faulty = node->is_faulty;
+	s->other_stores = arena_printf(mem, "%s", node->other_stores.text);
+	s->replaces = node->replaces;
 	s->unpinned_bytes = node->unpinned_bytes;
 	return s;
 }
@@ -147,11 +149,13 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.disk_full = state->disk_full,
 		.cannot_write = state->cannot_write || state->disk_full,
 		.is_faulty = state->is_faulty,
+		.replaces = state->replaces,
 		.unpinned_bytes = state->unpinned_bytes,
 	};
 
 	snprintf(node.peer_id, sizeof(node.peer_id), "%s", state->peer_id);
 	snprintf(node.gc_error, sizeof(node.gc_error), "%s", state->gc_error);
+	snprintf(node.other_stores.text, sizeof(node.other_stores.text), "%s", state->other_stores);
 	snprintf(node.url, sizeof(node.url), "%s", state->url);
 	snprintf(node.down_reason, sizeof(node.down_reason), "%s", state->down_reason);
 	return node;

@@ -47,6 +47,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.keep_free_bytes = s->policies.replan.reconcile.keep_free_bytes,
 		.bounds = *bounds,
 		.max_traffic = (int64_t)s->config->owner.max_traffic,
+		.has_own_worker = s->worker != NULL,
 		.needs_backups = s->config->store.kind == STORE_ROCKSDB,
 		.gateway_serves_stored = *s->config->gateway.listen && api->gateway.serves_stored,
 		.held_back = api->orders.held_back,

@@ -90,6 +90,17 @@ static struct kubo_node added_node(struct server *s, struct slice url, struct ar
 	};
 }
 
+/* An operator who adds a known node again may have restored or replaced its repository. */
+static void check_again(struct server *s, struct slice peer_id)
+{
+	struct worker_node node;
+
+	for (unsigned i = 0; worker_node_at(s->worker, i, &node); i++)
+		if (node.state == NODE_UP && slice_eq_str(peer_id, node.peer_id))
+			(void)worker_order_verify(s->worker, node.peer_no,
+						  &(struct verify_order){ 0 });
+}
+
 static bool add_peer(void *ctx, struct slice url, struct arena *mem, struct slice *peer_id,
 		     struct err *err)
 {
@@ -101,6 +112,7 @@ static bool add_peer(void *ctx, struct slice url, struct arena *mem, struct slic
 	    !clone_refuse(&(struct documents){ .store = s->store, .clock = &s->clock }, s->nodes,
 			  &node.kubo, *peer_id, mem, err))
 		return false;
+	check_again(s, *peer_id);
 	if (!driven(s, url)) {
 		if (!added_nodes_keep(s->store, url, mem, err))
 			return false;

@@ -100,3 +100,11 @@ struct node_fault {
 /* The failed checks of all members, by peer and check.  Two reads of the store. */
 bool node_faults_list(const struct documents *docs, struct arena *mem, struct node_fault **out,
 		      size_t *n, struct err *err) MUST_CHECK;
+
+/* The document that acknowledges the pins of another store on the nodes. */
+static inline struct doc_name other_store_name(struct slice store_id)
+{
+	return (struct doc_name){ .kind = DOCUMENT_OTHER_STORE,
+				  .scope = SLICE_LIT("all"),
+				  .key = store_id };
+}

@@ -113,6 +113,8 @@ static const struct field node_checks_fields[] = {
 
 static const struct field drain_fields[] = { { NULL } };
 
+static const struct field other_store_fields[] = { { NULL } };
+
 static const struct field gateway_default_fields[] = {
 	{ "published", "If false, a new pin opts out of the gateway unless it says otherwise." },
 	{ NULL },
@@ -446,6 +448,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_OTHER_STORE] = {
+		.name = "other_store",
+		.purpose = "An operator has acknowledged that the nodes have pins of another store.",
+		.scope = "`all`",
+		.key = "the id of that store",
+		.fields = other_store_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_MERGE,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
 	[DOCUMENT_GATEWAY_OPT_OUT] = {

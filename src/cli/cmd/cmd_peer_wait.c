@@ -192,11 +192,22 @@ static enum exit_code print_verification(struct client *client, const char *name
 	return EXIT_FAILED;
 }
 
+static const char *verify_path(struct client *client)
+{
+	const char *store = given(client->in, "acknowledge");
+	const bool deep = is_given(client->in, "deep");
+
+	if (!store)
+		return deep ? "/verify?deep=true" : "/verify";
+	return arena_printf(client->in->mem, "/verify?acknowledge=%s%s",
+			    client_escape(client, store), deep ? "&deep=true" : "");
+}
+
 static enum exit_code verify(struct client *client, const char *name, int64_t until_us)
 {
 	CLEANUP(json) json_t *peer = NULL;
 	const char *path = peer_path(client, name, "");
-	const char *order = is_given(client->in, "deep") ? "/verify?deep=true" : "/verify";
+	const char *order = verify_path(client);
 	enum exit_code code =
 		client_call(client, "POST", peer_path(client, name, order), NULL, &peer);
 	struct progress progress;

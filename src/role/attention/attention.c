@@ -40,6 +40,7 @@ static const struct check {
 	{ .name = "jobs", .run = check_jobs, .every_us = URGENT_US },
 	{ .name = "jobs of other processes", .run = check_stored_jobs, .every_us = USUAL_US },
 	{ .name = "node setup", .run = check_node_setup, .every_us = URGENT_US },
+	{ .name = "other stores", .run = check_other_stores, .every_us = USUAL_US },
 	{ .name = "garbage", .run = check_garbage, .every_us = USUAL_US },
 	{ .name = "drains", .run = check_drains, .every_us = USUAL_US },
 	{ .name = "held work", .run = check_holds, .every_us = URGENT_US },

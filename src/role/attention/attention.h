@@ -28,6 +28,7 @@ struct attention_options { /* what they point to outlives the list */
 	uint64_t keep_free_bytes;
 	struct owner_bounds bounds; /* of owners that have none of their own */
 	bool needs_backups;         /* the store is embedded and on disk */
+	bool has_own_worker;
 	bool gateway_serves_stored;
 	int64_t max_traffic; /* of an owner without a cap of its own */
 	const char *

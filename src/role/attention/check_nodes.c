@@ -5,6 +5,7 @@
 #include "model/time_text.h"
 #include "role/attention/check.h"
 #include "role/attention/garbage.h"
+#include "service/bindings.h"
 #include "service/drains.h"
 #include "service/node_checks.h"
 
@@ -43,15 +44,59 @@ static const char *why_down(const struct peer_row *node, struct arena *mem)
 	return arena_printf(mem, "last seen %s: %.*s", seen, SLICE_FMT(reason));
 }
 
-static const char *remedy_if_gone(const struct peer_row *node, struct arena *mem)
+/* The node that now answers at the URL of `gone`, or NULL.  Remote workers each have their own 127.0.0.1:5001, so an
+ * equal URL proves that only if there are none. */
+static const struct peer_row *successor_of(struct check_step *step, const struct peer_row *gone)
 {
-	const char *remedy =
-		arena_printf(mem, "If it will not return, run `pinfold peer rm %" PRIu32 " --lost`",
-			     node->peer_no);
+	for (const struct peer_row *row = step->nodes.rows; row < step->nodes.rows + step->nodes.n;
+	     row++) {
+		struct worker_node node;
+		struct err ignored;
+		bool any_remote;
 
-	return node->url.len > 0 ? arena_printf(mem, "%s, and take %.*s out of the configuration.",
-						remedy, SLICE_FMT(node->url))
-				 : arena_printf(mem, "%s.", remedy);
+		if (!slice_eq(row->url, gone->url) ||
+		    !nodes_get(step->options->nodes, row->peer_no, &node))
+			continue;
+		if (node.replaces == gone->peer_no)
+			return row;
+		if (!step->options->has_own_worker)
+			continue;
+		step->reads++;
+		if (binding_any(&step->docs, &any_remote, &ignored) && !any_remote)
+			return row;
+	}
+	return NULL;
+}
+
+static bool is_url_in_use(const struct check_step *step, struct slice url)
+{
+	for (size_t i = 0; i < step->nodes.n; i++)
+		if (slice_eq(step->nodes.rows[i].url, url) &&
+		    node_list_is_up(&step->nodes.rows[i], step->nodes))
+			return true;
+	return false;
+}
+
+static const char *remedy_if_gone(struct check_step *step, const struct peer_row *row)
+{
+	const char *command =
+		arena_printf(step->mem, "`pinfold peer rm %" PRIu32 " --lost`", row->peer_no);
+	const struct slice name = check_node_subject(row, step->mem).name;
+	struct worker_node node;
+	const bool is_managed = nodes_get(step->options->nodes, row->peer_no, &node);
+	const struct peer_row *successor = is_managed ? NULL : successor_of(step, row);
+
+	if (successor)
+		return arena_printf(step->mem,
+				    "Node %.*s has replaced node %.*s at this address; remove node "
+				    "%.*s with %s.",
+				    SLICE_FMT(check_node_subject(successor, step->mem).name),
+				    SLICE_FMT(name), SLICE_FMT(name), command);
+	if (row->url.len == 0 || (!is_managed && is_url_in_use(step, row->url)))
+		return arena_printf(step->mem, "If it will not return, run %s.", command);
+	return arena_printf(
+		step->mem, "If it will not return, run %s, and take %.*s out of the configuration.",
+		command, SLICE_FMT(row->url));
 }
 
 /* NULL if it has room. */
@@ -173,13 +218,54 @@ bool check_nodes(struct check_step *step, struct err *err UNUSED)
 
 		if (node_list_is_down(node, step->nodes))
 			add_node(step, ATTENTION_NODES_DOWN, node, why_down(node, step->mem),
-				 remedy_if_gone(node, step->mem));
+				 remedy_if_gone(step, node));
 		else if (node->wish != PEER_FORGOTTEN && full)
 			add_node(step, ATTENTION_NODES_FULL, node, full,
 				 collection_warning(step, node));
 		add_if_missing_pins(step, node);
 	}
 	add_unreached(step);
+	return true;
+}
+
+static void add_if_shared(struct check_step *step, const struct peer_row *row, struct slice ids,
+			  const json_t *acknowledged)
+{
+	while (ids.len > 0) {
+		const struct slice id = slice_cut(&ids, ' ');
+
+		if (json_object_getn(acknowledged, (const char *)id.ptr, id.len))
+			continue;
+		add_node(step, ATTENTION_NODES_SHARED, row,
+			 arena_printf(step->mem, "it has pins of store %.*s", SLICE_FMT(id)),
+			 arena_printf(step->mem,
+				      "If that was this server's store, start it on the right data "
+				      "directory or restore a backup. Otherwise stop the other "
+				      "installation, and run `pinfold peer verify %" PRIu32
+				      " --acknowledge %.*s`.",
+				      row->peer_no, SLICE_FMT(id)));
+		return;
+	}
+}
+
+bool check_other_stores(struct check_step *step, struct err *err)
+{
+	CLEANUP(json_decref) json_t *acknowledged = NULL;
+
+	for (size_t i = 0; i < step->nodes.n; i++) {
+		const struct peer_row *row = &step->nodes.rows[i];
+		struct worker_node node;
+
+		if (row->wish == PEER_FORGOTTEN ||
+		    !nodes_get(step->options->nodes, row->peer_no, &node) ||
+		    !*node.other_stores.text)
+			continue;
+		step->reads += !acknowledged;
+		if (!acknowledged && !documents_all(&step->docs, other_store_name(SLICE_LIT("")),
+						    &acknowledged, err))
+			return false;
+		add_if_shared(step, row, slice_str(node.other_stores.text), acknowledged);
+	}
 	return true;
 }
 

@@ -163,6 +163,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "copies cannot be unpinned or relayed. Pinfold retries them.",
 		.command = "pinfold drift",
 	},
+	[ATTENTION_NODES_SHARED] = {
+		.name = "nodes_shared",
+		.severity = SEVERITY_WARNING,
+		.one = "node has pins of another Pinfold store. If two installations use a node, each can unpin content that the other needs.",
+		.many = "nodes have pins of another Pinfold store. If two installations use a node, each can unpin content that the other needs.",
+		.command = "pinfold drift --foreign --peer PEER",
+	},
 	[ATTENTION_NODES_COLLECTABLE] = {
 		.name = "nodes_collectable",
 		.severity = SEVERITY_INFO,

@@ -44,6 +44,8 @@ static void forget_numbers(struct node *node)
 	node->measured_at = 0;
 	node->compared_at = node->gc.ended_at = 0;
 	node->foreign = node->surplus = node->lost = node->gc.collected = 0;
+	node->logged_lost = node->verify_lost = 0;
+	node->other_stores.text[0] = node->gc.error[0] = '\0';
 }
 
 /* Leaves all work of a node: what runs is broken off and nobody waits for its end. */
@@ -223,6 +225,7 @@ static bool join(struct node *node, const char *peer_id, struct err *err)
 		log_warn("the peer id at %s changed to %s from %s", node->options.kubo.url, peer_id,
 			 node->peer_id);
 	if (node->peer_no > 0) {
+		node->replaces = node->peer_no;
 		drop_work(node);
 		node->state = NODE_UNKNOWN; /* it is greeted as a new one */
 	}
@@ -407,6 +410,7 @@ static void note_repo(struct node *node, const struct kubo_repo *repo)
 	bool first = node->capacity_bytes == 0;
 	const bool was_full = node->free_bytes == 0;
 
+	inventory_see_size(node, repo->used_bytes);
 	node->used_bytes = repo->used_bytes;
 	node->capacity_bytes = repo->max_bytes;
 	node->measured_at = node->repo_asked_at;

@@ -26,6 +26,11 @@
 #define FINDS_SHARE      20
 #define FINDS_PER_SECOND 500
 
+/* Kubo's database also shrinks when it is compacted, so only a larger loss counts, and such checks are paced. */
+#define SHRINK_MIN_BYTES  (UINT64_C(16) << 10)
+#define SHRINK_SHARE      1000
+#define SHRINK_CHECKS_MAX 12 /* within the usual pause between two checks */
+
 enum phase {
 	LISTING_RECURSIVE,
 	LISTING_DIRECT,
@@ -48,10 +53,13 @@ struct inventory {
 	size_t suspects;
 	size_t room; /* so many of them may yet be reported */
 	size_t told;
-	bool untold; /* there were more */
-	bool for_gc; /* it began when a collection waited for it */
+	bool untold;     /* there were more */
+	bool for_shrink; /* it began early, because the repository has shrunk */
+	bool for_gc;     /* it began when a collection waited for it */
 	uint64_t foreign, surplus;
-	uint64_t held_bytes; /* of the rows; blocks that copies share count for each */
+	struct store_ids seen_stores,
+		other_stores; /* the second lacks those that were migrated into this store */
+	uint64_t held_bytes;  /* of the rows; blocks that copies share count for each */
 	bool has_unmeasured;
 	uint64_t epoch;    /* of the store when it began */
 	bool has_strays;   /* a pin under our name is not desired */
@@ -157,6 +165,22 @@ static bool start_list(struct node *node, enum kubo_type type, uint64_t *op, str
 			 err);
 }
 
+void inventory_see_size(struct node *node, uint64_t used_bytes)
+{
+	const uint64_t loss = node->used_bytes > used_bytes ? node->used_bytes - used_bytes : 0;
+
+	if (!node_gc_holds(node))
+		node->has_shrunk |=
+			loss >= SHRINK_MIN_BYTES && loss >= node->used_bytes / SHRINK_SHARE;
+}
+
+bool inventory_is_due(const struct node *node, int64_t now_us)
+{
+	if (node->inventory)
+		return false;
+	return now_us >= node->compare_at || (node->has_shrunk && now_us >= node->shrink_check_at);
+}
+
 bool inventory_start(struct node *node, struct err *err)
 {
 	uint64_t op;
@@ -165,6 +189,8 @@ bool inventory_start(struct node *node, struct err *err)
 		return false;
 	node->inventory = xcalloc(1, sizeof(*node->inventory));
 	node->inventory->op = op;
+	node->inventory->for_shrink = node->has_shrunk && node_mono_us(node) < node->compare_at;
+	node->has_shrunk = false;
 	node->inventory->began_at = node_wall_us(node);
 	node->inventory->epoch = node->epoch;
 	node->inventory->for_gc = node->gc.phase == GC_COMPARING;
@@ -185,6 +211,8 @@ static void end(struct node *node, int64_t pause_us)
 		pause_us = soon_us;
 	if (pause_us < paced_us)
 		pause_us = paced_us;
+	if (node->inventory->for_shrink)
+		node->shrink_check_at = node_mono_us(node) + pause_us / SHRINK_CHECKS_MAX;
 	verify_compared(node, false, 0); /* no effect after conclude() */
 	inventory_free(node->inventory);
 	node->inventory = NULL;
@@ -323,6 +351,32 @@ static void note_direct_pin(struct node *node, const struct cid *cid, bool ours)
 		buf_add(&node->inventory->direct, &h, sizeof(h));
 }
 
+/* False if the list has it already, or is full. */
+static bool add_store(struct store_ids *list, struct slice id)
+{
+	const size_t len = strlen(list->text);
+
+	if (len + id.len + 1 >= sizeof(list->text) || memmem(list->text, len, id.ptr, id.len))
+		return false;
+	memcpy(mempcpy(list->text + len, id.ptr, id.len), " ", 2);
+	return true;
+}
+
+/* The first pin of a store shows whether a migration has taken its pins over. */
+static void note_other_store(struct node *node, const struct cid *cid, const char *name)
+{
+	const struct slice id = pin_name_store(name);
+	struct err err;
+	bool owned;
+
+	if (id.len == 0 || !add_store(&node->inventory->seen_stores, id))
+		return;
+	if (!cluster_owns_pin(node->worker->options.cluster, cid_slice(cid),
+			      slice_str(node->peer_id), slice_str(name), &owned, &err) ||
+	    !owned)
+		add_store(&node->inventory->other_stores, id);
+}
+
 static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *err)
 {
 	struct inventory *inv = node->inventory;
@@ -340,6 +394,8 @@ static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *
 	ours = pin_name_is_ours(node->worker->pin_name, pin->name);
 	if (first)
 		note_pin(inv, &cid, ours);
+	if (first && !ours)
+		note_other_store(node, &cid, pin->name);
 	if (inv->phase == LISTING_DIRECT)
 		note_direct_pin(node, &cid, ours);
 	if (first || !ours || !is_suspect(inv, cid_slice(&cid)) || check_suspect(node, &cid, err))
@@ -364,6 +420,7 @@ static void conclude(struct node *node)
 	const struct inventory *inv = node->inventory;
 
 	node->foreign = inv->foreign;
+	node->other_stores = inv->other_stores;
 	node->surplus = inv->surplus;
 	node->unpinned_bytes = inv->foreign + inv->surplus == 0 && !inv->has_unmeasured &&
 					       node->n_calls == 0 &&

@@ -76,6 +76,7 @@ struct node {
 	char agent[96];
 	size_t n_sizes_seen; /* of the worker's n_known_sizes */
 	char down_reason[KUBO_TEXT_MAX + 1];
+	uint32_t replaces; /* as in struct worker_node */
 	struct contest contest;
 	bool logged_as_same; /* as the Kubo of another URL */
 
@@ -134,6 +135,9 @@ struct node {
 	int64_t compare_at;          /* mono */
 	int64_t compared_at;         /* wall */
 	uint64_t foreign, surplus;
+	struct store_ids other_stores;
+	bool has_shrunk;         /* its repository, without a collection; a check is to follow */
+	int64_t shrink_check_at; /* mono; not before */
 	struct uploaded_list uploaded; /* under the worker's lock */
 	bool verify_ordered;           /* under the worker's lock */
 	struct verification verification;
@@ -642,6 +646,10 @@ void verify_compared(struct node *node, bool complete, uint64_t listed);
 
 /* If the store counts the node's copy of `cid` as pinned, probes it again and repairs it. */
 bool node_repair_copy(struct node *node, struct slice cid, struct err *err) MUST_CHECK;
+/* Whether a check is to start now. */
+bool inventory_is_due(const struct node *node, int64_t now_us);
+/* Takes a new measurement of the node's repository, before it replaces node->used_bytes. */
+void inventory_see_size(struct node *node, uint64_t used_bytes);
 bool inventory_start(struct node *node, struct err *err) MUST_CHECK;
 /* A part of the node's list, or its end. */
 bool inventory_take(struct node *node, const struct kubo_done *done, struct err *err) MUST_CHECK;

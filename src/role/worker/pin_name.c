@@ -38,3 +38,13 @@ void pin_name_over(const char *ours, const char *direct, char out[KUBO_NAME_MAX 
 			out[n++] = *direct;
 	out[n] = '\0';
 }
+
+struct slice pin_name_store(const char *name)
+{
+	const char *id = rest("pinfold/", name);
+
+	if (!id || strspn(id, "0123456789abcdef") != STORE_ID_LEN)
+		return SLICE_LIT("");
+	return id[STORE_ID_LEN] == '\0' || id[STORE_ID_LEN] == ' ' ? SLICE_OF(id, STORE_ID_LEN)
+								   : SLICE_LIT("");
+}

@@ -12,6 +12,7 @@
 
 #include <stdbool.h>
 
+#include "base/slice.h"
 #include "kubo/kubo.h"
 
 /* `ours` is "pinfold/<store id>"; `name` is of any pin. */
@@ -24,3 +25,8 @@ const char *pin_name_hidden(const char *ours, const char *name);
 /* The name for a pin of ours over the user's direct pin called `direct`.  Of that name stays
  * what Kubo's bound leaves room for, without control characters. */
 void pin_name_over(const char *ours, const char *direct, char out[KUBO_NAME_MAX + 1]);
+
+#define STORE_ID_LEN 26
+
+/* The store id in the name of a pin that any Pinfold has made; empty for another name. */
+struct slice pin_name_store(const char *name);

@@ -53,11 +53,23 @@ static void the_hidden_name_comes_back_as_far_as_kubo_takes_it(void **state UNUS
 	assert_true(pin_name_is_ours(OURS, name));
 }
 
+static void a_store_id_is_read_only_from_our_form_of_name(void **state UNUSED)
+{
+	assert_true(slice_eq_str(pin_name_store("pinfold/0123456789abcdef0123456789"),
+				 "0123456789abcdef0123456789"));
+	assert_int_equal(pin_name_store("pinfold/0123456789abcdef0123456789 direct=a").len,
+			 STORE_ID_LEN);
+	assert_int_equal(pin_name_store("pinfold/0123456789abcdef0123456789x").len, 0);
+	assert_int_equal(pin_name_store("pinfold/notes").len, 0);
+	assert_int_equal(pin_name_store("").len, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(names_tell_whose_a_pin_is),
 		cmocka_unit_test(the_hidden_name_comes_back_as_far_as_kubo_takes_it),
+		cmocka_unit_test(a_store_id_is_read_only_from_our_form_of_name),
 	};
 	return cmocka_run_group_tests_name("role/pin_name", tests, NULL, NULL);
 }

@@ -378,6 +378,8 @@ static void show(struct worker *w)
 			.disk_full = node->disk_full,
 			.cannot_write = node_cannot_write(node),
 			.is_faulty = node->faults.failing != 0,
+			.other_stores = node->other_stores,
+			.replaces = node->replaces,
 			.unpinned_bytes = node->unpinned_bytes,
 		};
 		faults_publish(w->nodes[i]);
@@ -423,8 +425,7 @@ static bool tell_health(struct node *node, int64_t now, struct err *err)
 static bool compare(struct node *node, int64_t now, bool *more, struct err *err)
 {
 	*more = false;
-	if (node->state == NODE_UP && !node->inventory && now >= node->compare_at &&
-	    !inventory_start(node, err))
+	if (node->state == NODE_UP && inventory_is_due(node, now) && !inventory_start(node, err))
 		return false;
 	return inventory_step(node, more, err);
 }

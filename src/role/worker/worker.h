@@ -165,6 +165,10 @@ struct verification {
 	struct scrub_counts scrubbed;
 };
 
+struct store_ids {
+	char text[8 * 27 + 1]; /* each is followed by a space; those that do not fit are left out */
+};
+
 struct worker_node { /* a copy, for status pages and metrics */
 	enum worker_node_state state;
 	uint32_t peer_no; /* 0: not known yet */
@@ -190,6 +194,8 @@ struct worker_node { /* a copy, for status pages and metrics */
 	bool disk_full;
 	bool cannot_write; /* for that or another reason; it reports no free space meanwhile */
 	bool is_faulty;    /* it fails the test of some command */
+	struct store_ids other_stores; /* whose pins the last inventory check has found */
+	uint32_t replaces; /* the peer that answered at this URL before; 0: none since the start */
 	uint64_t unpinned_bytes; /* at least so many, at the last comparison; 0: none or unknown */
 	int64_t clock_skew_us;   /* how far a remote worker's clock is ahead of the server's */
 };

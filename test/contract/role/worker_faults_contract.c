@@ -44,7 +44,7 @@ static void a_tenants_cid_marks_no_node(void **state UNUSED)
 			(struct fake_kubo_knobs){ .broken = commands[i],
 						  .broken_for = roles_text(r, 0) };
 		id = roles_pin(r, "ada", 0, NULL);
-		roles_run(r, 50 * US_PER_S);
+		roles_run(r, 5 * r->worker_policy.report_us);
 		assert_in_range(calls(r, KUBO_SELF_TEST), 1, 3);
 		roles_unpin(r, "ada", id);
 		roles_run(r, 30 * US_PER_MIN);
@@ -108,6 +108,27 @@ static void a_failed_deletion_backs_off(void **state UNUSED)
 	assert_true(fake_kubo_has(r->fake, 0, roles_text(r, 0)));
 }
 
+static void a_repository_that_shrinks_is_checked(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	uint64_t listings;
+
+	fake_kubo_content(r->fake, roles_text(r, 0), 1 << 20, 4);
+	fake_kubo_fetch(r->fake, 0, NULL, US_PER_S);
+	roles_pin(r, "ada", 0, NULL);
+	roles_run(r, 20 * US_PER_S);
+	fake_kubo_lose_repo(r->fake, 0);
+	roles_run(r, 30 * US_PER_S);
+	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 0)));
+
+	listings = calls(r, KUBO_PIN_LIST);
+	fake_kubo_lose_repo(r->fake, 0);
+	roles_run(r, r->worker_policy.compare_us / 30);
+	assert_int_equal(calls(r, KUBO_PIN_LIST), listings);
+	roles_run(r, r->worker_policy.compare_us / 12);
+	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 0)));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -116,6 +137,7 @@ int main(void)
 		cmocka_unit_test(a_disk_with_new_space_must_also_take_a_pin),
 		cmocka_unit_test(one_good_unpin_does_not_clear_a_stuck_one),
 		cmocka_unit_test(a_failed_deletion_backs_off),
+		cmocka_unit_test(a_repository_that_shrinks_is_checked),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,7 @@
 #include "role/api/v1/v1_peer_checks.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_risks.h"
+#include "role/worker/pin_name.h"
 #include "service/drains.h"
 #include "service/peer_copies.h"
 
@@ -495,14 +496,42 @@ bool v1_get_peer(struct call *c, struct err *err)
 			reply_json(c, 200));
 }
 
+/* False after a reply.  *id is empty without the parameter. */
+static bool read_acknowledged(struct call *c, struct slice *id)
+{
+	struct err why;
+
+	if (!query_one(c->req->query, "acknowledge", c->mem, id, &why))
+		return reply_error(c, API_INVALID, why.text), false;
+	if (!id->ptr ||
+	    (id->len == STORE_ID_LEN &&
+	     pin_name_store(arena_printf(c->mem, "pinfold/%.*s", SLICE_FMT(*id))).len > 0))
+		return true;
+	return reply_error(c, API_INVALID, "A store id has 26 lower-case hexadecimal digits."),
+	       false;
+}
+
+static bool acknowledge_store(struct call *c, struct slice id, struct err *err)
+{
+	const struct documents docs = { .store = c->api->options.store,
+					.clock = c->api->options.clock };
+	CLEANUP(json_decref) json_t *empty = json_object();
+
+	if (!documents_put(&docs, other_store_name(id), empty, 0, err))
+		return false;
+	reply_when_durable(c, store_mark(docs.store));
+	return true;
+}
+
 bool v1_verify_peer(struct call *c, struct err *err)
 {
 	struct nodes *nodes = c->api->options.nodes;
 	struct verify_order order = { 0 };
 	struct worker_node node;
 	struct peer_row *row;
+	struct slice other;
 
-	if (!v1_read_flag(c, "deep", &order.deep))
+	if (!v1_read_flag(c, "deep", &order.deep) || !read_acknowledged(c, &other))
 		return true;
 	if (!v1_peer_find(c, &row, err))
 		return false;
@@ -517,8 +546,12 @@ bool v1_verify_peer(struct call *c, struct err *err)
 	if (!nodes_verify(nodes, row->peer_no, &order))
 		return reply_error(c, API_CONFLICT,
 				   "The node is down, or this server has no RPC URL for it.");
+	if (other.len > 0 && !acknowledge_store(c, other, err))
+		return false;
 	order_log(c, "verify", arena_printf(c->mem, "%u", row->peer_no), "",
-		  order.deep ? "deep" : "");
+		  other.len > 0 ? arena_printf(c->mem, "acknowledge=%.*s", SLICE_FMT(other))
+		  : order.deep  ? "deep"
+				: "");
 	return reply_peer(c, row, 202);
 }
 
