@@ -24,6 +24,7 @@ static const char *const fixed[PROBE_COMMANDS] = {
 	[PROBE_LARGE_BODY] = ("add" NO_EFFECT),
 	[PROBE_FILES_CP] = ("files/cp" NO_EFFECT),
 	[PROBE_FILES_RM] = ("files/rm" NO_EFFECT),
+	[PROBE_SYSTEM] = "diag/sys",
 };
 
 static const char *const needed[] = {

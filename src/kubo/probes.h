@@ -23,6 +23,7 @@ enum kubo_probe {
 	PROBE_LARGE_BODY,   /* is sent with PROBE_BODY_BYTES, which Kubo does not read */
 	PROBE_FILES_CP,     /* this and the next are optional commands */
 	PROBE_FILES_RM,
+	PROBE_SYSTEM,
 	PROBE_COMMANDS, /* the first of one for each command that Pinfold needs */
 };
 

@@ -2,9 +2,11 @@
 
 #include <inttypes.h>
 
+#include "base/size_text.h"
 #include "kubo/classify.h"
 #include "kubo/gateway_call.h"
 #include "model/excerpt.h"
+#include "model/room.h"
 #include "service/fields.h"
 
 #define DEFAULT_STORAGE_MAX 10000000000 /* "10GB" */
@@ -229,6 +231,39 @@ static struct node_result judge_storage_max(const struct judge *j)
 		"Run `ipfs config Datastore.StorageMax SIZE` with a size below that of its disk.");
 }
 
+/* On Linux, Kubo's total_space is the space that is available, and free_space includes the reserve of root. */
+static struct node_result judge_disk(const struct judge *j)
+{
+	const json_t *disk = json_object_get(j->json[PROBE_SYSTEM], "diskinfo");
+	const json_t *free = json_object_get(disk, "free_space");
+	const double total = json_number_value(json_object_get(disk, "total_space"));
+	const double max = json_number_value(json_object_get(j->json[PROBE_REPO], "StorageMax"));
+	const double used = json_number_value(json_object_get(j->json[PROBE_REPO], "RepoSize"));
+	const double room =
+		used + (total < json_number_value(free) ? total : json_number_value(free));
+
+	if (!json_is_number(free))
+		return not_checked(j, PROBE_SYSTEM);
+	if (max <= 0)
+		return not_checked(j, PROBE_REPO);
+	if (max >= (double)KUBO_STORAGE_UNLIMITED)
+		return result(
+			VERDICT_NOTE,
+			"It has no Datastore.StorageMax, so nothing warns before its disk is full.",
+			NULL);
+	if ((double)room_nearly_full((uint64_t)max) <= room)
+		return result(VERDICT_OK, NULL, NULL);
+	return result(VERDICT_FAILED,
+		      arena_printf(j->mem,
+				   "%s has a Datastore.StorageMax of %s, but its disk can hold "
+				   "only %s of content.",
+				   j->peer, size_text(max, j->mem), size_text(room, j->mem)),
+		      arena_printf(j->mem,
+				   "Run `ipfs config Datastore.StorageMax %.0fMB` on the node, or "
+				   "give it a larger disk.",
+				   0.9 * room / 1e6));
+}
+
 static bool enables_gc(const char *argument)
 {
 	static const char flag[] = "--enable-gc";
@@ -341,7 +376,8 @@ static struct node_result judge_filestore(const struct judge *j)
 /* Kubo's counters are unsigned, and jansson's integers are not. */
 static json_t *parse(const struct batch_call *call, enum kubo_probe probe)
 {
-	const bool has_large_numbers = probe == PROBE_REPO || probe == PROBE_COMMAND_LINE;
+	const bool has_large_numbers =
+		probe == PROBE_REPO || probe == PROBE_COMMAND_LINE || probe == PROBE_SYSTEM;
 
 	if (call->err.code != ERR_NONE || call->reply.len == 0)
 		return NULL;
@@ -365,6 +401,7 @@ void verdicts_judge(const struct verdict_facts *facts, struct arena *mem, struct
 	out->results[NODE_CHECK_STORAGE_MAX] = judge_storage_max(&j);
 	out->results[NODE_CHECK_OWN_GC] = judge_own_gc(&j);
 	out->results[NODE_CHECK_VERSION] = judge_version(&j);
+	out->results[NODE_CHECK_DISK] = judge_disk(&j);
 	out->results[NODE_CHECK_REACHABILITY] = judge_reachability(&j);
 	out->results[NODE_CHECK_PROVIDING] = judge_providing(&j);
 	out->results[NODE_CHECK_FILESTORE] = judge_filestore(&j);

@@ -22,7 +22,7 @@ static void answer_as_a_sound_node(struct batch_call *calls)
 {
 	static const char *const replies[PROBE_LATE_ERROR] = {
 		[PROBE_VERSION] = "{\"Version\":\"0.43.1\"}",
-		[PROBE_REPO] = "{\"StorageMax\":18446744073709551615}",
+		[PROBE_REPO] = "{\"RepoSize\":1000000000000,\"StorageMax\":2000000000000}",
 		[PROBE_HASH_ON_READ] = "{\"Value\":true}",
 		[PROBE_IMPORT] = "{\"Value\":{}}",
 		[PROBE_NO_FETCH] = "{\"Value\":true}",
@@ -40,6 +40,8 @@ static void answer_as_a_sound_node(struct batch_call *calls)
 			answer(&calls[probe], ERR_NONE, replies[probe]);
 		else
 			answer(&calls[probe], ERR_INVALID, "Kubo: could not convert value");
+	answer(&calls[PROBE_SYSTEM], ERR_NONE,
+	       "{\"diskinfo\":{\"free_space\":9e11,\"total_space\":8.1e11}}");
 }
 
 static void one_reply_changes_one_result(void **state UNUSED)
@@ -77,6 +79,22 @@ static void one_reply_changes_one_result(void **state UNUSED)
 		  "7 CIDs wait" },
 		{ PROBE_REACHABILITY, ERR_NONE, "{\"reachability\":\"Private\"}",
 		  NODE_CHECK_REACHABILITY, VERDICT_NOTE, "cannot" },
+		{ .probe = PROBE_SYSTEM,
+		  .text = "{\"diskinfo\":{\"free_space\":9e11,\"total_space\":7.9e11}}",
+		  .check = NODE_CHECK_DISK,
+		  .verdict = VERDICT_FAILED,
+		  .says = "can hold only 1.6 TiB" },
+		{ .probe = PROBE_SYSTEM,
+		  .code = ERR_DENIED,
+		  .text = DENIED,
+		  .check = NODE_CHECK_DISK,
+		  .verdict = VERDICT_NOT_CHECKED,
+		  .says = "allow diag/sys" },
+		{ .probe = PROBE_REPO,
+		  .text = "{\"StorageMax\":18446744073709551615}",
+		  .check = NODE_CHECK_DISK,
+		  .verdict = VERDICT_NOTE,
+		  .says = "no Datastore.StorageMax" },
 		{ .probe = PROBE_FILESTORE,
 		  .text = "{\"Value\":true}",
 		  .check = NODE_CHECK_FILESTORE,

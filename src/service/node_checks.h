@@ -19,6 +19,7 @@ enum node_check {
 	NODE_CHECK_STORAGE_MAX,  /* Datastore.StorageMax is not Kubo's default */
 	NODE_CHECK_OWN_GC,       /* Kubo does not collect garbage by itself */
 	NODE_CHECK_VERSION,      /* its version has no known vulnerabilities */
+	NODE_CHECK_DISK,         /* Datastore.StorageMax fits on its disk */
 	NODE_CHECK_REACHABILITY, /* whether others can dial it; this and the rest never fail */
 	NODE_CHECK_PROVIDING,    /* whether it announces its content */
 	NODE_CHECK_FILESTORE,    /* whether its copies may depend on files outside its repository */

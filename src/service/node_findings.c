@@ -15,6 +15,7 @@ const char *node_check_name(enum node_check check)
 		[NODE_CHECK_GATEWAY] = "gateway",
 		[NODE_CHECK_HASH_ON_READ] = "hash_on_read",
 		[NODE_CHECK_STORAGE_MAX] = "storage_max",
+		[NODE_CHECK_DISK] = "disk",
 		[NODE_CHECK_OWN_GC] = "own_gc",
 		[NODE_CHECK_VERSION] = "version",
 		[NODE_CHECK_REACHABILITY] = "reachability",

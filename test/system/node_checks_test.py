@@ -18,6 +18,7 @@ SAYS = {
     "gateway": ("406", "Gateway.DeserializedResponses"),
     "hash_on_read": ("corrupt block", "Datastore.HashOnRead true"),
     "storage_max": ("10 GB", "Datastore.StorageMax"),
+    "disk": ("its disk can hold only", "Datastore.StorageMax"),
     "own_gc": ("collects garbage", "--enable-gc"),
     "version": ("Kubo 0.42.", "0.43"),
 }
@@ -61,7 +62,7 @@ class Checks(Site):
         self.assertEqual(self.p.ask("POST", "/v1/peers/1/check", key=key).status, 403)
 
     def test_faults_that_need_no_restart(self):
-        for name in ("identity", "import", "hash_on_read", "storage_max", "version"):
+        for name in ("identity", "import", "hash_on_read", "storage_max", "version", "disk"):
             with self.subTest(name):
                 self.assert_found_and_remedied(name)
 

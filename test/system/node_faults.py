@@ -136,6 +136,14 @@ def storage_max(site, broken):
     site.second.configure("Datastore.StorageMax", "10GB" if broken else "20GB")
 
 
+def disk(site, broken):
+    """The remedy is the printed one."""
+    if broken:
+        site.second.configure("Datastore.StorageMax", "900TB")
+    else:
+        site.second.ipfs(*site.check()["disk"]["remedy"].split("`")[1].split()[1:])
+
+
 def own_gc(site, broken):
     site.second.restart(*["--enable-gc"] * broken)
 
@@ -148,7 +156,7 @@ def version(site, broken):
 
 FAULTS = {"connect": connect, "identity": identity, "import": import_settings, "commands": commands,
           "gateway": gateway, "hash_on_read": hash_on_read, "storage_max": storage_max, "own_gc": own_gc,
-          "version": version}
+          "version": version, "disk": disk}
 
 
 def provoke(site, name):

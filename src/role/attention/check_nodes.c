@@ -281,6 +281,7 @@ bool check_node_setup(struct check_step *step, struct err *err)
 		[NODE_CHECK_STORAGE_MAX] = ATTENTION_NODES_DEFAULT_STORAGE_MAX,
 		[NODE_CHECK_OWN_GC] = ATTENTION_NODES_OWN_GC,
 		[NODE_CHECK_VERSION] = ATTENTION_NODES_OUTDATED,
+		[NODE_CHECK_DISK] = ATTENTION_NODES_DISK_TOO_SMALL,
 	};
 	struct node_fault *faults;
 	size_t n;

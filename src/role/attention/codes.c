@@ -226,6 +226,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "nodes still have Kubo's default Datastore.StorageMax of 10 GB.",
 		.command = "pinfold peer check",
 	},
+	[ATTENTION_NODES_DISK_TOO_SMALL] = {
+		.name = "nodes_disk_too_small",
+		.severity = SEVERITY_WARNING,
+		.one = "node has a Datastore.StorageMax beyond its disk, which would fill up before a warning or a collection.",
+		.many = "nodes have a Datastore.StorageMax beyond their disks, which would fill up before a warning or a collection.",
+		.command = "pinfold peer check",
+	},
 	[ATTENTION_NODES_OWN_GC] = {
 		.name = "nodes_own_gc",
 		.severity = SEVERITY_WARNING,

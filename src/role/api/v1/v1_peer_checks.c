@@ -14,7 +14,8 @@ void v1_write_checks(struct json_writer *w, const struct node_findings *findings
 		const struct node_result *r = &findings->results[check];
 		const bool is_stored = r->verdict != VERDICT_NOT_CHECKED || r->detail;
 
-		if (check >= NODE_CHECK_FILESTORE && !is_stored) /* earlier releases lack these */
+		if ((check == NODE_CHECK_DISK || check >= NODE_CHECK_FILESTORE) &&
+		    !is_stored) /* earlier releases lack these */
 			continue;
 		json_begin_object(w);
 		json_key_cstr(w, "check", node_check_name(check));
