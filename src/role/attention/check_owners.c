@@ -3,6 +3,7 @@
 
 #include "model/lost_found.h"
 #include "role/attention/check.h"
+#include "service/billing/accounts.h"
 #include "service/billing/open_invoices.h"
 #include "service/billing/traffic_cap.h"
 #include "service/follows/schedule.h"
@@ -58,6 +59,7 @@ static bool check_owner(struct check_step *step, const struct owner_row *row, st
 {
 	struct subject subject = { .type = SUBJECT_OWNER, .id = row->owner, .owner = row->owner };
 	struct owner_usage usage;
+	struct account account = { 0 };
 	const char *no_room;
 
 	if (owner_is_lost_found(row->owner))
@@ -65,7 +67,10 @@ static bool check_owner(struct check_step *step, const struct owner_row *row, st
 	step->reads++;
 	if (!store_usage(step->docs.store, row->owner, &usage, err))
 		return false;
-	if (row->disabled)
+	step->reads += row->disabled;
+	if (row->disabled && !accounts_get(&step->docs, row->owner, step->mem, &account, err))
+		return false;
+	if (row->disabled && !account.closed)
 		findings_add_subject(step->found, ATTENTION_OWNERS_SUSPENDED, subject);
 	findings_add(step->found, (struct attention_finding){ .code = ATTENTION_PINS_FAILED,
 							      .owner = row->owner,

@@ -1,6 +1,7 @@
 /* The checks that find pins at risk.  Each reads only CIDs that an index or a down node points to. */
 #include "model/unfinished.h"
 #include "role/attention/check.h"
+#include "service/keys.h"
 #include "service/lost_found.h"
 #include "service/pin_risk.h"
 #include "store/damage_index.h"
@@ -227,6 +228,24 @@ bool check_unavailable(struct check_step *step, struct err *err)
 
 /* ---- too few nodes ---- */
 
+/* Whether a tenant has asked for what the nodes could never give.  One that was lost since then still counts. */
+static bool asks_too_much(const struct check_step *step, const struct request *r)
+{
+	int32_t suitable = 0;
+
+	for (size_t i = 0; i < step->nodes.n; i++) {
+		const struct peer_row *node = &step->nodes.rows[i];
+		const struct peer_zone where = { .peer_no = node->peer_no,
+						 .zone = node->zone,
+						 .tags = node->tags };
+		const bool was_member =
+			node->wish != PEER_FORGOTTEN || node->wish_version > r->revision->rev;
+
+		suitable += was_member && request_allows(r, &where);
+	}
+	return suitable < r->revision->rf_min && !slice_eq_str(r->create->owner, KEYS_ADMIN);
+}
+
 /* A pin without any copy is lost, failed or still queued. */
 static void judge_shortage(struct check_step *step, const struct cid_pins *pins,
 			   const struct request *r)
@@ -236,7 +255,10 @@ static void judge_shortage(struct check_step *step, const struct cid_pins *pins,
 
 	if (count.pinned > 0 && (int32_t)count.desired < r->revision->rf_min &&
 	    !request_is_entry(r))
-		add_pin(step, ATTENTION_PINS_SHORT_OF_NODES, pins, r);
+		add_pin(step,
+			asks_too_much(step, r) ? ATTENTION_PINS_EXCEED_NODES
+					       : ATTENTION_PINS_SHORT_OF_NODES,
+			pins, r);
 }
 
 /* The planners' list has no cursor, so one page stands for all. */

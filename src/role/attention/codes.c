@@ -404,6 +404,16 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.own_command = "pinfold pin ls --status failed",
 		.tenants_matter = true,
 	},
+	[ATTENTION_PINS_EXCEED_NODES] = {
+		.name = "pins_exceed_nodes",
+		.severity = SEVERITY_WARNING,
+		.one = "pin asks for more copies than there are suitable nodes.",
+		.many = "pins ask for more copies than there are suitable nodes.",
+		.command = "pinfold pin get ID --owner OWNER",
+		.needs_admin = true,
+		.own_command = "pinfold pin get ID",
+		.tenants_matter = true,
+	},
 	[ATTENTION_WEBHOOKS_DISABLED] = {
 		.name = "webhooks_disabled",
 		.severity = SEVERITY_WARNING,
