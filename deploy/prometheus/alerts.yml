@@ -156,7 +156,9 @@ groups:
           runbook_url: docs/operating/runbooks.md#pinfoldcopiesdamaged
 
       - alert: PinfoldCopiesMissing
-        expr: sum by (job) (cluster_pin_drifted{job=~"pinfold.*", reason="missing"}) > 0
+        expr: |
+          sum by (job) (cluster_pin_drifted{job=~"pinfold.*", reason="missing"}
+            unless on (job, instance) cluster_pin_count_stale == 1) > 0
         for: 12h
         labels: {severity: info}
         annotations:

@@ -56,12 +56,14 @@ groups:
       # Objective 3: share of copies that are missing or surplus. Every new pin is missing for a
       # moment, so only the drift that has persisted for two minutes counts.
       # A server that has gone counts no longer, because the others take over its shards.
+      # Neither does one whose count is stale.
       - record: slo:persistent_drift_ratio
         expr: |
           clamp_max(
             sum by (job) (
               (min_over_time(cluster_pin_drifted{job=~"pinfold.*"}[2m])
-                and cluster_pin_drifted offset 2m and cluster_pin_drifted)
+                and cluster_pin_drifted offset 2m and cluster_pin_drifted
+                unless on (job, instance) cluster_pin_count_stale == 1)
               or 0 * cluster_pin_drifted{job=~"pinfold.*"})
             / clamp_min(sum by (job) (cluster_pin_desired{job=~"pinfold.*"}), 1),
           1)

@@ -97,6 +97,11 @@ const struct metric_def metric_defs[METRICS] = {
 				 "copies; 0 if none has. A crash since then may have left them "
 				 "wrong.",
 				 METRIC_GAUGE, .micro = true, .across = ACROSS_NONE },
+	[METRIC_PIN_COUNT_STALE] = { "cluster_pin_count_stale",
+				     "1 from a start or a change of shards until a sweep has "
+				     "counted this server's gauges of copies. Drift is not judged "
+				     "meanwhile.",
+				     METRIC_GAUGE, .across = ACROSS_NONE },
 	[METRIC_PREFIX_DESIRED] = { "cluster_prefix_desired",
 				    "Copies that should exist, by prefix (one of 256 groups of "
 				    "CIDs). After a restart this is an estimate until the periodic "

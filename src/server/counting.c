@@ -199,6 +199,7 @@ void count_copies(struct counting *c)
 	state.totals.missing += unplaced;
 	metrics_set(m, METRIC_PIN_DESIRED, 0, 0, (int64_t)state.totals.desired);
 	metrics_set(m, METRIC_PIN_COUNTED, 0, 0, state.totals.counted_at);
+	metrics_set(m, METRIC_PIN_COUNT_STALE, 0, 0, !state.totals.is_current);
 	metrics_set(m, METRIC_PIN_ACTUAL, 0, 0, (int64_t)state.totals.actual);
 	metrics_set(m, METRIC_PIN_DRIFTED, DRIFT_MISSING, 0, (int64_t)state.totals.missing);
 	metrics_set(m, METRIC_PIN_DRIFTED, DRIFT_SURPLUS, 0, (int64_t)state.totals.surplus);

@@ -145,6 +145,9 @@ static void only_persistent_drift_counts(void **state)
 	wait_minutes(f, 33);
 	assert_int_equal(result(f, SLO_DRIFT).status, SLO_BREACHED);
 	assert_float_equal(result(f, SLO_DRIFT).value, 0.006, 1e-6);
+	metrics_set(f->metrics, METRIC_PIN_COUNT_STALE, 0, 0, 1);
+	wait_minutes(f, 35);
+	assert_int_equal(result(f, SLO_DRIFT).status, SLO_NO_DATA);
 }
 
 static void hot_prefix_must_be_sustained(void **state)

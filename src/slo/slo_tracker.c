@@ -29,6 +29,8 @@ static void take_sample(struct slo_tracker *tracker, struct slo_sample *out)
 		.drifted = metrics_value(m, METRIC_PIN_DRIFTED, DRIFT_MISSING, 0) +
 			   metrics_value(m, METRIC_PIN_DRIFTED, DRIFT_SURPLUS, 0),
 	};
+	if (metrics_value(m, METRIC_PIN_COUNT_STALE, 0, 0))
+		out->desired = out->drifted = 0;
 	for (unsigned event = EVENT_UPSERT; event <= EVENT_ERROR; event++)
 		for (unsigned i = 0; i < METRIC_PREFIXES; i++)
 			out->events[i] += metrics_value(m, METRIC_PIN_EVENTS, event, i);

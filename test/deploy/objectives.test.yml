@@ -159,6 +159,23 @@ tests:
               runbook_url: docs/operating/runbooks.md#globaldrifttoohigh
       - {alertname: GlobalDriftTooHigh, eval_time: 35m, exp_alerts: []}
 
+  - name: a stale count is not drift
+    interval: 1m
+    input_series:
+      - series: 'cluster_pin_desired{job="pinfold", instance="a"}'
+        values: 247x40
+      - series: 'cluster_pin_drifted{job="pinfold", instance="a", reason="missing"}'
+        values: 16x40
+      - series: 'cluster_pin_count_stale{job="pinfold", instance="a"}'
+        values: 1x25 0x15
+    alert_rule_test:
+      - {alertname: GlobalDriftTooHigh, eval_time: 25m, exp_alerts: []}
+      - {alertname: PinfoldBudgetBurnFast, eval_time: 25m, exp_alerts: []}
+    promql_expr_test:
+      - expr: max(slo:breached_now{slo="drift"})
+        eval_time: 35m
+        exp_samples: [{labels: '{}', value: 1}]
+
   - name: pins in progress are not drift
     interval: 1m
     input_series:

@@ -393,8 +393,8 @@ static void begin_progress(struct reconciler *r)
 	note_progress(r, r->began_share);
 }
 
-/* Goes on where the process before this one was.  Whether a peer had come since that began nobody
- * knows any more, so what lies before is swept again. */
+/* Goes on where the process before this one was.  A whole sweep follows: a peer may have come since this
+ * one began, and only a whole sweep corrects the counts of copies. */
 static bool resume(struct reconciler *r, struct err *err)
 {
 	struct sweep_kind kind = { 0 };
@@ -410,8 +410,7 @@ static bool resume(struct reconciler *r, struct err *err)
 	if (!at)
 		return true;
 	buf_add_slice(&r->position, *at);
-	buf_add_slice(&r->again_to, *at);
-	r->sweep_again = at->len > 0;
+	r->sweep_again = true;
 	begin_progress(r);
 	return true;
 }
@@ -722,6 +721,8 @@ static bool start_sweep(struct reconciler *r, struct err *err)
 {
 	struct sweep_kind kind = r->kind;
 	bool ordered, busy = false;
+	struct sweep_totals totals;
+	int64_t swept_at;
 
 	if (!(is_shared(r) ? shared_orders_begin(&r->shared, &kind, &ordered, err)
 			   : sweep_orders_begin(r->orders, &kind, &ordered, &busy, r->mem, err)))
@@ -739,7 +740,8 @@ static bool start_sweep(struct reconciler *r, struct err *err)
 	r->thorough_next = false;
 	r->turn++;
 	r->stop.len = 0;
-	if (!ordered && r->sweep_again)
+	sweep_count_read(r->count, &totals, &swept_at);
+	if (!ordered && r->sweep_again && totals.is_current)
 		buf_add_slice(&r->stop, buf_slice(&r->again_to));
 	r->sweep_again = false;
 	sweep_count_begin(r->count, r->stop.len == 0);

@@ -153,6 +153,9 @@ bool sweep_count_resume(struct sweep_count *count, uint64_t shards, struct arena
 
 	count->shards = shards;
 	sweep_count_begin(count, false);
+	pthread_mutex_lock(&count->lock);
+	count->totals.is_current = false;
+	pthread_mutex_unlock(&count->lock);
 	if (!store_row(count->store, TABLE_JOB_CURSOR, &kept, mem, &found, err))
 		return false;
 	row = found;
@@ -266,7 +269,8 @@ void sweep_count_end(struct sweep_count *count)
 	if (count->recounted) {
 		memcpy(count->cids, count->swept_cids, sizeof(count->cids));
 		count->cids_at = count->swept_at;
-		count->totals = (struct sweep_totals){ .counted_at = count->swept_at };
+		count->totals =
+			(struct sweep_totals){ .counted_at = count->swept_at, .is_current = true };
 		change_totals(&count->totals, &count->recount.sum);
 		count->by_prefix = count->recount.by_prefix;
 		prefix_counts_clamp(&count->by_prefix);

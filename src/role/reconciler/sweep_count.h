@@ -30,6 +30,7 @@ struct sweep_totals {
 	uint64_t missing, surplus; /* copies that are not confirmed and should be; that are, or may
 				    * be, and should not */
 	int64_t counted_at; /* wall; the end of the whole sweep that they start from; 0: none */
+	bool is_current;    /* this process has made that sweep, over the shards that it owns now */
 };
 
 struct sweep_count;

@@ -319,7 +319,17 @@ static void what_the_last_sweep_counted_is_known_after_a_restart(void **state UN
 	assert_true(reconciler_step(r->reconciler, &due, &err));
 	reconciler_state(r->reconciler, &is);
 	assert_int_equal(is.swept_at, was.swept_at);
-	assert_memory_equal(&is.totals, &was.totals, sizeof(is.totals));
+	assert_memory_equal(&is.totals, &was.totals, offsetof(struct sweep_totals, is_current));
+	assert_true(was.totals.is_current);
+	assert_false(is.totals.is_current);
+
+	/* A sweep that is resumed counts nothing, so a whole one follows it at once. */
+	sweep_to(r, 8);
+	roles_restart_reconciler(r);
+	roles_run(r, US_PER_MIN);
+	reconciler_state(r->reconciler, &is);
+	assert_true(is.totals.is_current);
+	assert_true(is.totals.counted_at > was.totals.counted_at);
 }
 
 static void lose_rows_by_peer(struct roles *r, unsigned pins)
