@@ -1,6 +1,7 @@
 /* The commands that follow a restore or a jump of the clock. */
 #include "cli/cmd/cmd_recovery.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -254,6 +255,36 @@ enum exit_code show_paused_billing(struct client *client)
 	return code;
 }
 
+/* Invoices may have been issued after the backup, so there is no safe default. */
+static enum exit_code ask_for_serial(struct client *client, json_t *body)
+{
+	CLEANUP(json) json_t *open = client_try_get(client, "/v1/billing/open-invoices");
+	const char *known = member(client->in->mem, open, "lowest_last_serial", NULL);
+	char answer[24] = "";
+
+	if (!known)
+		return EXIT_DONE;
+	if (isatty(STDIN_FILENO) && !is_given(client->in, "yes")) {
+		(void)fprintf(stderr,
+			      "The last serial number that was issued (%s, if there was no invoice "
+			      "after the backup): ",
+			      known);
+		if (fgets(answer, sizeof(answer), stdin) && isdigit((unsigned char)*answer) &&
+		    answer[strspn(answer, "0123456789")] == '\n') {
+			json_object_set_new(body, "last_serial",
+					    json_integer(strtoll(answer, NULL, 10)));
+			return EXIT_DONE;
+		}
+	}
+	(void)fprintf(stderr,
+		      "pinfold: Billing stays paused until you confirm the last serial number that "
+		      "was issued; `pinfold invoice reconcile` finds those that the providers "
+		      "know. If there was no invoice after the backup, run `pinfold resume "
+		      "--last-serial %s --yes`.\n",
+		      known);
+	return EXIT_FAILED;
+}
+
 enum exit_code resume_billing(struct client *client)
 {
 	struct invocation *in = client->in;
@@ -264,6 +295,8 @@ enum exit_code resume_billing(struct client *client)
 	enum exit_code code = ask_build(
 		in, &(struct ask_member){ "last-serial", "last_serial", ASK_NUMBER }, 1, body);
 
+	if (!code && !is_given(in, "last-serial"))
+		code = ask_for_serial(client, body);
 	if (!code)
 		code = client_call(client, "POST", "/v1/billing/resume", body, &reply);
 	if (!code)

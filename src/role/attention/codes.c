@@ -102,7 +102,7 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 	[ATTENTION_BILLING_PAUSED] = {
 		.name = "billing_paused",
 		.severity = SEVERITY_WARNING,
-		.one = "Billing is paused since a restore: no invoice is issued or sent, and no debt is collected.",
+		.one = "Billing is paused since a restore: no invoice is issued or sent, and no debt is collected. To resume it, you confirm the last serial number that was issued, at the prompt or with --last-serial.",
 		.command = "pinfold resume",
 	},
 	[ATTENTION_COPIES_HELD_BACK] = {

@@ -152,19 +152,29 @@ bool reconciliation_start(const struct documents *docs, struct err *err)
 	return reconciliation_write(docs, &s, err);
 }
 
+bool reconciliation_lowest_serial(const struct documents *docs, int64_t *out, struct err *err)
+{
+	CLEANUP(json_decref) json_t *prices = NULL;
+
+	if (!prices_list(docs, &prices, err) || !serials_last(docs, out, err))
+		return false;
+	if (json_object_size(prices) == 0 && *out == 0)
+		*out = -1;
+	return true;
+}
+
 bool reconciliation_confirm(const struct documents *docs, int64_t last_serial, bool force,
 			    struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CLEANUP(json_decref) json_t *prices = NULL;
 	struct reconciliation s;
 	int64_t known;
 	bool paused;
 
-	if (!read_state(docs, mem, &s, &paused, err) || !prices_list(docs, &prices, err) ||
-	    !serials_last(docs, &known, err))
+	if (!read_state(docs, mem, &s, &paused, err) ||
+	    !reconciliation_lowest_serial(docs, &known, err))
 		return false;
-	if (!paused || (json_object_size(prices) == 0 && known == 0 && last_serial < 0))
+	if (!paused || (known < 0 && last_serial < 0))
 		return true;
 	if (s.phase != RECONCILE_DONE && !force)
 		return err_set(err, ERR_INVALID,

@@ -49,6 +49,10 @@ void reconciliation_note(struct reconciliation *state, struct finding finding, b
 /* What the API shows; the caller releases it. */
 json_t *reconciliation_view(const struct reconciliation *state);
 
+/* The lowest last serial that an operator may confirm; -1 if none is needed, because nothing could be invoiced. */
+bool reconciliation_lowest_serial(const struct documents *docs, int64_t *out,
+				  struct err *err) MUST_CHECK;
+
 /* Checks that billing may resume, and continues the serials after `last_serial`, which is -1 if the
  * operator gave none.  `force` does without the comparison. */
 bool reconciliation_confirm(const struct documents *docs, int64_t last_serial, bool force,

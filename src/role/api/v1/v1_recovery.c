@@ -120,7 +120,8 @@ bool v1_list_open_invoices(struct call *c, struct err *err)
 	CLEANUP(json_decref) json_t *list = json_array();
 	CLEANUP(json_decref) json_t *months = json_array();
 	struct holds holds;
-	int64_t from, to;
+	int64_t from, to, serial;
+	json_t *view;
 
 	if (!is_seller(c))
 		return true;
@@ -130,11 +131,16 @@ bool v1_list_open_invoices(struct call *c, struct err *err)
 				err) ||
 	    !recovery_open_months(DOCS(c), &from, &to, err))
 		return false;
+	if (!reconciliation_lowest_serial(DOCS(c), &serial, err))
+		return false;
 	for (; from < to; from = month_of(from).end)
 		json_array_append_new(months,
 				      json_stringn(day_text(from, c->mem), strlen("2031-01")));
-	return reply_new(c, json_pack("{sbsOsO}", "paused", holds.billing_paused, "invoices", list,
-				      "months", months));
+	view = json_pack("{sbsOsO}", "paused", holds.billing_paused, "invoices", list, "months",
+			 months);
+	if (holds.billing_paused && serial >= 0)
+		json_object_set_new(view, "lowest_last_serial", json_integer(serial));
+	return reply_new(c, view);
 }
 
 bool v1_reconcile(struct call *c, struct err *err)
