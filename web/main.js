@@ -8,6 +8,7 @@ import { followsPage } from './follows.js';
 import { capitalized, plural } from './format.js';
 import { invoicePage } from './invoice.js';
 import { nodesPage } from './nodes.js';
+import { objectivesPage } from './objectives.js';
 import { overviewPage } from './overview.js';
 import { ownerPage, ownersPage } from './owners.js';
 import { pinPage } from './pin.js';
@@ -33,6 +34,7 @@ const SECTIONS = [
   { name: 'names', icon: 'link', needs: 'pins:read', page: followsPage },
   { name: 'removed', icon: 'trash', needs: 'pins:read', page: removedPage },
   { name: 'nodes', icon: 'server', needs: 'cluster:read', page: nodesPage },
+  { name: 'objectives', icon: 'clock', needs: 'cluster:read', page: objectivesPage },
   { name: 'owners', icon: 'users', needs: 'owners:read', page: ownersPage, detail: ownerPage },
   { name: 'billing', icon: 'invoice', needs: 'billing:write', when: isSeller, page: billingPage },
   { name: 'usage', icon: 'chart', needs: 'usage:read', page: usagePage, detail: invoicePage },

@@ -3,7 +3,7 @@ import { get, withQuery } from './api.js';
 import { attention } from './attention.js';
 import { chart } from './charts.js';
 import { h } from './dom.js';
-import { bytes, capitalized, count, holderName, peerName, pinName, rounded } from './format.js';
+import { bytes, capitalized, count, holderName, peerName, pinName } from './format.js';
 import { firstSteps } from './getting_started.js';
 import { money } from './invoice.js';
 import { cached, panel, throttled, watchEvents } from './live.js';
@@ -16,15 +16,6 @@ const POLL_MS = 5000;
 const SUMMARY_MS = 10000;
 const USAGE_MS = 60000; // the draft of an invoice is costly
 const EVENTS_SHOWN = 8;
-const OBJECTIVES = {
-  pin_latency: 'Request to pinned, p95', assign_latency: 'Assign to pinned, p95', drift: 'Drifted copies', hot_prefix: 'Hot bucket',
-};
-/** @type {Record<string, (value: number) => string>} */
-const UNITS = {
-  seconds: (value) => (value < 1 ? `${rounded(value * 1000)} ms` : `${rounded(value)} s`),
-  ratio: (value) => `${rounded(value * 100)}%`,
-  times_mean: (value) => (value ? `${rounded(value)}× mean` : 'None'),
-};
 const STATUS_COLOURS = { pinned: '#5C7CFA', pinning: '#6941C6', queued: '#667085', expiring: '#F79009', failed: '#D92D20' };
 
 /** @type {import('./usage_tiles.js').Cost} */
@@ -37,15 +28,15 @@ const NEXT_INVOICE = {
 const warnings = async (signal) => (await get('/v1/status', signal)).read_only &&
   notice('The store is read-only, so changes are refused. Check the server’s disk.', 'bad');
 
-/** @param {AbortSignal} signal */
-async function objectives(signal) {
-  const slo = await get('/v1/slo', signal);
-  return h('section', { class: 'tiles', 'aria-label': 'Service level objectives' }, slo.objectives.map((objective) => {
-    const show = UNITS[objective.unit];
-    return stat(OBJECTIVES[objective.name], objective.value === undefined ? '–' : show(objective.value),
-      `Target: at most ${show(objective.target)}`,
-      badge(objective.status === 'no_data' && objective.count > 0 ? 'few_samples' : objective.status));
-  }), slo.complete === false && stat('Servers included', String(slo.servers), 'A server did not answer, so these figures are incomplete.'));
+/** @param {Schemas['Summary']} summary */
+function safety({ nodes, pins, copies, backup, bytes: stored }) {
+  return h('section', { class: 'tiles', 'aria-label': 'Summary' },
+    nodes && [stat('Nodes', `${nodes.up} of ${nodes.total} up`),
+      stat('Free space', bytes(nodes.free_bytes), `${bytes(nodes.used_bytes)} used`)],
+    stat('Pins', count(Object.values(pins).reduce((sum, n) => sum + n, 0)), bytes(stored)),
+    copies ? stat('Copies', `${copies.estimated ? '~' : ''}${count(copies.pinned)}`, `${count(copies.missing)} missing`)
+      : stat('Copies', '–', 'Being counted'),
+    backup && stat('Last backup', backup.last ? when(backup.last) : 'None'));
 }
 
 /**
@@ -156,7 +147,7 @@ export function overviewPage({ signal }) {
     card('Needs attention', polled(attention)),
     !all && polled(warnings),
     !all && can('billing:read') && polled(debtNotice, USAGE_MS),
-    all ? polled(objectives) : polled(() => usageTiles(signal, NEXT_INVOICE), USAGE_MS),
+    all ? polled(async () => safety(await summary())) : polled(() => usageTiles(signal, NEXT_INVOICE), USAGE_MS),
     h('div', { class: 'columns' },
       card('Pins by status', pinsByStatus(signal, all ? summary : () => get('/v1/usage', signal), peers, all),
         all && h('small', {}, 'All owners')),

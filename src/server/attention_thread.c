@@ -15,6 +15,8 @@ static struct backlog_sample count_backlog(void *server)
 	reconciler_state(s->reconciler, &state);
 	sample.waiting = state.totals.missing * SHARDS / shards;
 	sample.pinned = state.totals.actual * SHARDS / shards;
+	sample.is_counted = state.totals.is_current;
+	sample.is_estimate = shards < SHARDS;
 	return sample;
 }
 

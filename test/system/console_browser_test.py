@@ -30,7 +30,8 @@ class Pages(ConsoleStory):
     def test_overview(self):
         cid = self.pinned("overview", b"overview")
         self.open("Overview", "overview")
-        expect(self.card("Service level objectives").locator(".stat")).to_have_count(4)
+        for figure in ("Nodes", "Free space", "Pins", "Copies"):
+            self.see(figure, self.card("Summary"))
         self.see("Nodes up", self.card("Capacity"))
         self.see("Missing", self.card("Drift"))
         pinned = self.p.ask("GET", "/v1/summary").json["pins"]["pinned"]
@@ -39,6 +40,11 @@ class Pages(ConsoleStory):
         self.see(cid[-7:], self.card("Recent events"))
         self.see(self.pinned("overview", b"while the page is open")[-7:], self.card("Recent events"))
         self.check("overview")
+
+    def test_objectives(self):
+        self.open("Objectives", "overview")
+        expect(self.card("Service level objectives").locator(".stat")).to_have_count(4)
+        self.check("objectives")
 
     def test_a_dropped_file_is_pinned_edited_renewed_and_removed(self):
         self.open("Pins", "upload")

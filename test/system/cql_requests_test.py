@@ -335,7 +335,8 @@ class Sweep(servers.Story):
         servers.say(f"requests per pin and sweep: {counts.total() / 3 / SWEPT:.3f}")
         self.assertLessEqual(counts.total() / 3 / SWEPT, 0.5, counts)
         status, metrics = store.server.cli("status").stdout, store.server.ask("GET", "/metrics").body.decode()
-        self.assertRegex(status, r"\nsweep .*; one takes about \d+ s\ngauges +copies last counted ")
+        self.assertRegex(status, r"\nsweep .*; one takes about \d+ s\n")
+        self.assertRegex(status, r"\ncopies +\d+ pinned, 0 missing\n")
         counted = re.search(r"^cluster_pin_counted_timestamp_seconds (.*)", metrics, re.M)
         self.assertAlmostEqual(float(counted[1]), store.now(), delta=300)
 

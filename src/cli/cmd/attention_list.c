@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/table.h"
+#include "json/json_reader.h"
 
 #define INDENT "    "
 
@@ -61,16 +62,53 @@ void print_attention(struct arena *mem, const json_t *list)
 		puts("Nothing needs attention.\n");
 }
 
-bool attention_is_critical(const json_t *list)
+bool attention_has(const json_t *list, const char *severity)
 {
 	const json_t *items = json_object_get(list, "items");
 
-	for (size_t i = 0; i < json_array_size(items); i++) {
-		const char *severity =
-			json_string_value(json_object_get(json_array_get(items, i), "severity"));
-
-		if (severity && strcmp(severity, "critical") == 0)
+	for (size_t i = 0; i < json_array_size(items); i++)
+		if (slice_eq_str(json_slice(json_object_get(json_array_get(items, i), "severity")),
+				 severity))
 			return true;
-	}
 	return false;
+}
+
+static void print_pins(struct arena *mem, const json_t *summary)
+{
+	json_t *pins = json_object_get(summary, "pins"), *count;
+	const char *status;
+
+	printf("%-12s %s pinned", "pins", member(mem, pins, "pinned", "0"));
+	json_object_foreach(pins, status, count)
+	{
+		if (json_integer_value(count) > 0 && strcmp(status, "pinned") != 0)
+			printf(", %lld %s", (long long)json_integer_value(count),
+			       text_cleaned(status, mem));
+	}
+	printf("; %s\n", member_size(mem, summary, "bytes"));
+}
+
+void print_summary(struct arena *mem, const json_t *summary)
+{
+	const json_t *nodes = json_object_get(summary, "nodes"),
+		     *copies = json_object_get(summary, "copies");
+	const json_t *backup = json_object_get(summary, "backup");
+
+	if (!nodes)
+		return;
+	printf("%-12s %s of %s up\n", "nodes", member(mem, nodes, "up", "?"),
+	       member(mem, nodes, "total", "?"));
+	printf("%-12s %s free, %s used\n", "space", member_size(mem, nodes, "free_bytes"),
+	       member_size(mem, nodes, "used_bytes"));
+	print_pins(mem, summary);
+	if (copies)
+		printf("%-12s %s%s pinned, %s missing\n", "copies",
+		       json_is_true(json_object_get(copies, "estimated")) ? "about " : "",
+		       member(mem, copies, "pinned", "?"), member(mem, copies, "missing", "?"));
+	else
+		printf("%-12s being counted\n", "copies");
+	if (backup)
+		printf("%-12s %s\n", "last backup",
+		       json_object_get(backup, "last") ? member_when(mem, backup, "last") : "none");
+	putchar('\n');
 }

@@ -90,9 +90,6 @@ static void print_sweep(struct arena *mem, const json_t *sweep)
 	if (seconds > 0)
 		printf("; one takes about %s", span_text((double)seconds, mem));
 	putchar('\n');
-	if (json_object_get(sweep, "gauges_counted"))
-		printf("%-12s copies last counted %s\n", "gauges",
-		       member_when(mem, sweep, "gauges_counted"));
 }
 
 /* *out stays NULL if the server has no such list. */
@@ -106,6 +103,15 @@ static enum exit_code read_attention(struct client *client, const json_t *status
 	return EXIT_DONE;
 }
 
+static bool fails_check(const struct invocation *in, const json_t *attention)
+{
+	if (!is_given(in, "check") && !is_given(in, "strict"))
+		return false;
+	if (!attention || attention_has(attention, "critical"))
+		return true;
+	return is_given(in, "strict") && attention_has(attention, "warning");
+}
+
 enum exit_code cmd_status(struct invocation *in)
 {
 	static const struct column columns[] = {
@@ -116,6 +122,7 @@ enum exit_code cmd_status(struct invocation *in)
 	};
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *status = NULL, *usage = NULL, *risks = NULL, *attention = NULL;
+	CLEANUP(json) json_t *summary = NULL;
 	enum exit_code code = client_open(in, &client);
 
 	if (!code)
@@ -127,12 +134,15 @@ enum exit_code cmd_status(struct invocation *in)
 	if (code)
 		return code;
 	say_if_unknown_owner(&client, client.owner);
-	if (is_given(in, "check") && (!attention || attention_is_critical(attention)))
+	if (fails_check(in, attention))
 		code = EXIT_FAILED;
 	if (json_object_get(status, "down_peers")) /* the caller is an operator */
 		risks = client_try_get(&client, "/v1/risks");
+	if (json_is_true(json_object_get(attention, "whole_service")))
+		summary = client_try_get(&client, "/v1/summary");
 	if (client.json) {
 		json_object_set(status, "risks", risks);
+		json_object_set(status, "summary", summary);
 		json_object_set(status, "usage", usage);
 		json_object_set(status, "attention", attention);
 		print_json(status);
@@ -140,6 +150,7 @@ enum exit_code cmd_status(struct invocation *in)
 	}
 	if (attention)
 		print_attention(in->mem, attention);
+	print_summary(in->mem, summary);
 	printf("%-12s %s\n", "server", client.base);
 	print_object(&client, status, columns, ARRAY_LEN(columns));
 	print_sweep(in->mem, json_object_get(status, "sweep"));

@@ -378,6 +378,17 @@ struct attention_list attention_read(struct attention *a, struct slice owner, st
 	return list;
 }
 
+struct backlog_sample attention_copies(struct attention *a)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct attention_options *o = &a->options;
+	struct backlog_sample copies = o->copies ? o->copies(o->ctx) : (struct backlog_sample){ 0 };
+
+	if (o->unplaced)
+		copies.waiting += o->unplaced(o->ctx, 0, mem).copies;
+	return copies;
+}
+
 struct attention *attention_new(const struct attention_options *options)
 {
 	struct attention *a = xcalloc(1, sizeof(*a));

@@ -64,3 +64,6 @@ struct attention_list {
 /* The list of one owner or, if it is empty, of the whole service, in `mem`.  It first repeats the
  * checks that have had their rest.  Cheap ones need none for the service, and a second for an owner. */
 struct attention_list attention_read(struct attention *a, struct slice owner, struct arena *mem);
+
+/* The copies of the whole service.  Here `waiting` includes those for which there is no node. */
+struct backlog_sample attention_copies(struct attention *a);

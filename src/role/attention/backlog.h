@@ -8,6 +8,8 @@
 struct backlog_sample {
 	int64_t at_us; /* mono */
 	uint64_t waiting, pinned;
+	bool is_counted;  /* by a sweep since the last start or change of shards */
+	bool is_estimate; /* from this server's shards */
 };
 
 struct backlog_meter { /* zero: it has no sample */

@@ -1,4 +1,5 @@
-/* The attention list: GET /v1/attention, and the older /v1/summary that shows a part of it. */
+/* The attention list: GET /v1/attention, and /v1/summary with the figures that follow it. */
+#include "backup/sender.h"
 #include "role/api/pin_json.h"
 #include "role/api/v1/v1_risks.h"
 
@@ -135,6 +136,63 @@ static void write_danger(struct json_writer *w, const char *key, struct attentio
 	json_end_object(w);
 }
 
+static bool write_nodes(struct call *c, struct json_writer *w, struct err *err)
+{
+	uint64_t members = 0, up = 0, used = 0, free = 0;
+	struct node_list nodes;
+
+	if (!v1_read_nodes(c, &nodes, err))
+		return false;
+	for (size_t i = 0; i < nodes.n; i++) {
+		const struct peer_row *row = &nodes.rows[i];
+
+		members += row->wish != PEER_FORGOTTEN;
+		if (!node_list_is_up(row, nodes))
+			continue;
+		up++;
+		used += row->used_bytes;
+		if (free < KUBO_STORAGE_UNLIMITED)
+			free += row->free_bytes;
+	}
+	json_key(w, "nodes");
+	json_begin_object(w);
+	json_key_u64(w, "total", members);
+	json_key_u64(w, "up", up);
+	json_key_u64(w, "used_bytes", used);
+	json_key_u64(w, "free_bytes", free);
+	json_end_object(w);
+	return true;
+}
+
+static void write_copies(struct call *c, struct json_writer *w)
+{
+	const struct backlog_sample copies = attention_copies(c->api->options.attention);
+
+	if (!copies.is_counted)
+		return;
+	json_key(w, "copies");
+	json_begin_object(w);
+	json_key_u64(w, "pinned", copies.pinned);
+	json_key_u64(w, "missing", copies.waiting);
+	json_key_bool(w, "estimated", copies.is_estimate);
+	json_end_object(w);
+}
+
+static bool write_backup(struct call *c, struct json_writer *w, struct err *err)
+{
+	int64_t last_us;
+
+	if (!c->api->options.store_dir)
+		return true;
+	if (!backup_last_time(c->api->options.store, &last_us, err))
+		return false;
+	json_key(w, "backup");
+	json_begin_object(w);
+	json_key_time_if(w, "last", last_us);
+	json_end_object(w);
+	return true;
+}
+
 bool v1_summary(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
@@ -147,6 +205,9 @@ bool v1_summary(struct call *c, struct err *err)
 		return false;
 	json_begin_object(&w);
 	v1_write_totals(&w, &usage);
+	write_copies(c, &w);
+	if (!write_nodes(c, &w, err) || !write_backup(c, &w, err))
+		return false;
 	write_danger(&w, "lost", list.items, ATTENTION_PINS_LOST);
 	write_danger(&w, "unavailable", list.items, ATTENTION_PINS_UNAVAILABLE);
 	write_danger(&w, "damaged", list.items, ATTENTION_PINS_DAMAGED);
