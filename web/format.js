@@ -75,8 +75,8 @@ export function cidIn(text, isRoot = false) {
 /** @param {Peer} peer */
 export const peerName = (peer) => shown(peer.name, `Node ${peer.number}`);
 
-/** @param {{peer: string, peer_name?: string}} copy */
-export const holderName = (copy) => shown(copy.peer_name, abbreviated(copy.peer));
+/** @param {{peer: string, peer_name?: string, peer_number?: number}} copy */
+export const holderName = (copy) => shown(copy.peer_name, copy.peer_number ? `Node ${copy.peer_number}` : abbreviated(copy.peer));
 
 /** @param {Schemas['Replicas']} replicas */
 export function replicaRange({ min, max }) {

@@ -447,6 +447,14 @@ const char *member(struct arena *mem, const json_t *object, const char *name, co
 	return missing;
 }
 
+const char *member_peer(struct arena *mem, const json_t *object)
+{
+	const char *id = member(mem, object, "peer", "?");
+
+	return member(mem, object, "peer_name",
+		      stdout_is_terminal() ? member(mem, object, "peer_number", id) : id);
+}
+
 const char *member_size(struct arena *mem, const json_t *object, const char *name)
 {
 	const json_t *value = json_object_get(object, name);

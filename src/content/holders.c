@@ -352,7 +352,7 @@ void failover_blame(struct failover *f, const struct err *why)
 	if (now < load->avoid_until)
 		return;
 	load->avoid_until = now + HOLDER_PENALTY_US;
-	log_warn("node %s cannot serve content: %s", known ? node.peer_id : "(unknown)",
+	log_warn("node %u cannot serve content: %s", f->peer_no,
 		 is_old ? "its worker is of an earlier release; upgrade it" : why->text);
 }
 

@@ -346,6 +346,7 @@ static const struct peer_row *find_peer(const struct pin_extra *extra, uint32_t 
 void json_key_peer(struct json_writer *w, const struct peer_row *peer)
 {
 	json_key_str(w, "peer", peer->peer_id);
+	json_key_u64(w, "peer_number", peer->peer_no);
 	json_key_str_if(w, "peer_name", peer->name);
 }
 

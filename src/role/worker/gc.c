@@ -97,10 +97,10 @@ static bool should_begin(struct node *node)
 
 static bool postpone(struct node *node, struct err *err)
 {
-	log_warn("garbage collection on node %s is postponed until a fetch ends whose blocks its "
+	log_warn("garbage collection on node %u is postponed until a fetch ends whose blocks its "
 		 "MFS cannot protect; "
 		 "`pinfold peer gc --force` deletes them",
-		 node->peer_id);
+		 node->peer_no);
 	node->gc.phase = GC_NONE;
 	node->gc.is_postponed = true;
 	protect_reset(node);
@@ -112,7 +112,7 @@ static bool postpone(struct node *node, struct err *err)
 
 static void compare_first(struct node *node)
 {
-	log_info("garbage collection on node %s: checking its pins first", node->peer_id);
+	log_info("garbage collection on node %u: checking its pins first", node->peer_no);
 	node->gc.phase = GC_COMPARING;
 	node->gc.is_postponed = false;
 	node->gc.removed = node->gc.runs = 0;
@@ -172,7 +172,7 @@ static bool has_compared(const struct node *node)
 /* Fetches that get something may go on for as long as one without may. */
 static void drain(struct node *node)
 {
-	log_info("garbage collection on node %s: waiting for its fetches to finish", node->peer_id);
+	log_info("garbage collection on node %u: waiting for its fetches to finish", node->peer_no);
 	node->gc.phase = GC_DRAINING;
 	node->gc.until = node_mono_us(node) + node->worker->policy.stall_us;
 	node->protection.cp_refused = false;
@@ -197,7 +197,7 @@ static void end(struct node *node, const char *error)
 
 static void give_up(struct node *node, const char *why)
 {
-	log_warn("garbage collection on node %s was skipped: %s", node->peer_id, why);
+	log_warn("garbage collection on node %u was skipped: %s", node->peer_no, why);
 	end(node, arena_printf(node->worker->mem, "it was skipped: %s", why));
 }
 
@@ -297,13 +297,13 @@ static void after_failure(struct node *node, const struct kubo_done *done)
 {
 	if (done->http_status == 200 && !node_trouble(done->outcome) &&
 	    protect_drop_undecodable(node, done->undecodable)) {
-		log_info("garbage collection on node %s has failed, and runs again if unfinished "
+		log_info("garbage collection on node %u has failed, and runs again if unfinished "
 			 "content is the cause: %s",
-			 node->peer_id, done->text);
+			 node->peer_no, done->text);
 		node->gc.phase = GC_DRAINING;
 		return;
 	}
-	log_warn("garbage collection on node %s failed: %s%s", node->peer_id, done->text,
+	log_warn("garbage collection on node %u failed: %s%s", node->peer_no, done->text,
 		 advice(node));
 	if (done->outcome == KUBO_CORRUPT || done->outcome == KUBO_NOT_LOCAL)
 		find_damage(node, done);
@@ -318,12 +318,12 @@ static void after_measuring(struct node *node, bool is_measured)
 	if (is_nearly_full &&
 	    protect_give_way(node, node->gc.runs + 1 < RUNS_MAX ? node->used_bytes - mark + 1
 								: UINT64_MAX)) {
-		log_info("node %s is still nearly full, so unfinished content gives way",
-			 node->peer_id);
+		log_info("node %u is still nearly full, so unfinished content gives way",
+			 node->peer_no);
 		node->gc.phase = GC_DRAINING;
 		return;
 	}
-	log_info("garbage collection on node %s: %s removed", node->peer_id,
+	log_info("garbage collection on node %u: %s removed", node->peer_no,
 		 counted(node->gc.removed, "block").text);
 	node->news = true;
 	end(node, NULL);

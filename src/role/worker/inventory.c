@@ -487,7 +487,7 @@ bool inventory_take(struct node *node, const struct kubo_done *done, struct err 
 	if (!inv || done->id != inv->op)
 		return true; /* given up meanwhile */
 	if (done->outcome != KUBO_OK) {
-		log_warn("comparing the pins on %s with the store failed: %s", node->peer_id,
+		log_warn("comparing the pins on node %u with the store failed: %s", node->peer_no,
 			 done->text);
 		run.at_once =
 			!node_trouble(done->outcome); /* a node that returns is checked at once */

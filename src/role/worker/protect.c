@@ -241,8 +241,8 @@ static void after_clearing(struct node *node, const struct kubo_done *done)
 	/* Old entries keep only more than is needed, so a collection does not wait for their removal. */
 	p->is_clear = done->outcome == KUBO_OK || p->rm_refused || node->gc.phase == GC_DRAINING;
 	if (!p->is_clear && p->clear_at == 0 && !node_trouble(done->outcome))
-		log_warn("node %s cannot remove Pinfold's directory from its MFS: %s",
-			 node->peer_id, done->text);
+		log_warn("node %u cannot remove Pinfold's directory from its MFS: %s",
+			 node->peer_no, done->text);
 	p->clear_at = node_mono_us(node) + CLEAR_RETRY_US;
 }
 
@@ -259,7 +259,7 @@ static void after_adding(struct node *node, struct unfinished *entry, const stru
 		entry->fate = UNFINISHED_ABSENT;
 	} else if (done->http_status == 500 && !node_trouble(done->outcome)) {
 		/* One owner's content must not stop collections.  Kubo may fail after it has made the entry. */
-		log_warn("node %s cannot protect unfinished content: %s", node->peer_id,
+		log_warn("node %u cannot protect unfinished content: %s", node->peer_no,
 			 done->text);
 		entry->fate = UNFINISHED_REFUSED;
 		entry->has_entry = true;
@@ -394,9 +394,9 @@ static bool report_collected(struct node *node, const struct unfinished *entry, 
 		return true;
 	cid_text(&entry->cid, 0, text);
 	if (t->partial.facts.bytes > 0)
-		log_info("garbage collection on node %s has deleted up to %s of the unfinished "
+		log_info("garbage collection on node %u has deleted up to %s of the unfinished "
 			 "content %s",
-			 node->peer_id,
+			 node->peer_no,
 			 size_text((double)t->partial.facts.bytes, node->worker->mem), text);
 	if (entry->fate == UNFINISHED_UNDECODABLE)
 		t->partial.facts.state = PARTIAL_UNDECODABLE;

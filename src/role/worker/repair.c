@@ -63,7 +63,7 @@ void repair_mark(struct node *node, struct task *t, const char *damage)
 	char error[TASK_ERROR_MAX + 1], text[CID_TEXT_MAX];
 
 	cid_text(&t->cid, 0, text);
-	log_warn("the copy of %s on node %s is damaged: %s", text, node->peer_id, damage);
+	log_warn("the copy of %s on node %u is damaged: %s", text, node->peer_no, damage);
 	(void)snprintf(error, sizeof(error), "%s%s", copy_check_prefix(CHECK_DAMAGED), damage);
 	task_set_error(t, slice_str(error));
 	repair_count(node, t);
@@ -173,7 +173,7 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 		scrub_soon(node);
 	if (done->outcome == KUBO_OK) {
 		cid_text(&t->cid, 0, text);
-		log_info("the copy of %s on node %s is repaired", text, node->peer_id);
+		log_info("the copy of %s on node %u is repaired", text, node->peer_no);
 		node->scrub.counts.repaired++;
 		t->repaired = true;
 		task_set_error(t, (struct slice){ 0 });
@@ -215,7 +215,7 @@ bool repair_step(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	}
 	node->drop_wanted = false;
-	log_info("node %s reads its repository to delete corrupt blocks", node->peer_id);
+	log_info("node %u reads its repository to delete corrupt blocks", node->peer_no);
 	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_VERIFY }, &node->drop_op,
 			 err);
 }
@@ -267,9 +267,9 @@ void repair_sources_known(struct node *node, const struct cid *lacking, size_t n
 	if (n > 0) {
 		cid_text(&lacking[0], 0, text);
 		log_warn(
-			"node %s keeps its corrupt blocks, because no other node has %zu of them, "
+			"node %u keeps its corrupt blocks, because no other node has %zu of them, "
 			"such as %s; to delete them all, run `ipfs repo verify --drop` on the node",
-			node->peer_id, n, text);
+			node->peer_no, n, text);
 		refuse_drop(node, NO_SOURCE);
 		return;
 	}
@@ -289,16 +289,16 @@ void repair_sources_known(struct node *node, const struct cid *lacking, size_t n
 static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
 {
 	if (found->unreadable > 0) {
-		log_warn("node %s cannot read %s; corrupt blocks are kept, because Kubo would "
+		log_warn("node %u cannot read %s; corrupt blocks are kept, because Kubo would "
 			 "delete both",
-			 node->peer_id, counted(found->unreadable, "block").text);
+			 node->peer_no, counted(found->unreadable, "block").text);
 		refuse_drop(node, UNREADABLE);
 	} else if (found->corrupt > 0 && !sources_begin(node, found)) {
 		log_warn(
-			"node %s keeps its %" PRIu64
+			"node %u keeps its %" PRIu64
 			" corrupt blocks, which are too many to look for on other nodes; to delete "
 			"them all, run `ipfs repo verify --drop` on the node",
-			node->peer_id, found->corrupt);
+			node->peer_no, found->corrupt);
 		refuse_drop(node, NO_SOURCE);
 	}
 	return found->corrupt + found->unreadable > 0;
@@ -307,7 +307,7 @@ static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
 /* It is tried again even if no copy waits for it any more, so that its report ends with its cause. */
 static void fail_drop(struct node *node, const struct kubo_done *done)
 {
-	log_warn("node %s cannot delete its corrupt blocks: %s", node->peer_id, done->text);
+	log_warn("node %u cannot delete its corrupt blocks: %s", node->peer_no, done->text);
 	node->drop_found = false;
 	node->drop_wanted = true;
 	if (node_trouble(done->outcome)) {
@@ -337,7 +337,7 @@ void repair_dropped(struct node *node, const struct kubo_done *done)
 	jobs_clear(node->worker->jobs, node_job(node, JOB_DROP));
 	node->drop_found = deleted > 0;
 	if (node->drop_found)
-		log_info("node %s has deleted %" PRIu64 " corrupt blocks", node->peer_id, deleted);
+		log_info("node %u has deleted %" PRIu64 " corrupt blocks", node->peer_no, deleted);
 	/* A repair that ran beside the run before may have met a block just before it was deleted. */
 	else if (!dropped_before)
 		return;

@@ -200,7 +200,7 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 	}
 	counts->skipped++;
 	cid_text(&reader->of.cid, 0, text);
-	log_info("the copy of %s on node %s is not checked: %s", text, node->peer_id, done->text);
+	log_info("the copy of %s on node %u is not checked: %s", text, node->peer_no, done->text);
 	return report(node, &msg, CHECK_SKIPPED, done->text, err);
 }
 

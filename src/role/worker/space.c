@@ -20,8 +20,8 @@ static void set_full(struct node *node)
 {
 	if (node->disk_full)
 		return;
-	log_warn("the disk of node %s is full; it gets no new copies until it can be written again",
-		 node->peer_id);
+	log_warn("the disk of node %u is full; it gets no new copies until it can be written again",
+		 node->peer_no);
 	node->disk_full = node->news = true;
 	node->false_alarms = 0;
 	node_break_off(node, true);
@@ -107,7 +107,7 @@ void space_probed(struct node *node, const struct kubo_done *done)
 	if (done->outcome == KUBO_DISK_FULL)
 		set_full(node);
 	if (done->outcome == KUBO_OK && node->disk_full) {
-		log_info("the disk of node %s has space again", node->peer_id);
+		log_info("the disk of node %u has space again", node->peer_no);
 		node->disk_full = false;
 		faults_require_pin(node);
 	} else if (!node->disk_full) {

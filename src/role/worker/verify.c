@@ -113,7 +113,7 @@ static void log_repairs(struct node *node)
 {
 	if (node->lost == node->logged_lost || node->inventory || node->counts.rescue > 0)
 		return;
-	log_info("node %s lost %s; %" PRIu64 " repaired so far", node->peer_id,
+	log_info("node %u lost %s; %" PRIu64 " repaired so far", node->peer_no,
 		 counted(node->lost - node->logged_lost, "pin").text,
 		 node->repaired - node->logged_repaired);
 	node->logged_lost = node->lost;

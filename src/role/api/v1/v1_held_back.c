@@ -8,6 +8,7 @@
 #include "role/api/settings.h"
 #include "role/api/v1/v1_recovery.h"
 #include "service/lost_found.h"
+#include "service/redundancy.h"
 
 #define IN_ENTRIES "e." /* starts a cursor among the entries; any other is a CID */
 #define AT_COPIES  "c." /* the cursor after the last entry */
@@ -48,13 +49,16 @@ static void write_copies(struct listing *l, const struct held_back_cid *held, ui
 	char id[ULID_TEXT_MAX];
 
 	for (size_t k = 0; k < held->n_peers; k++) {
+		const struct peer_row *peer = node_list_find(
+			(struct node_list){ .rows = l->peers, .n = l->n_peers }, held->peers[k]);
+
 		json_begin_object(w);
 		json_key_cid(w, held->cid, 0);
-		json_key_u64(w, "peer_number", held->peers[k]);
 		json_key_u64(w, "replicas", replicas);
-		for (size_t i = 0; i < l->n_peers; i++)
-			if (l->peers[i].peer_no == held->peers[k])
-				json_key_peer(w, &l->peers[i]);
+		if (peer)
+			json_key_peer(w, peer);
+		else
+			json_key_u64(w, "peer_number", held->peers[k]);
 		if (entry) {
 			ulid_text(&entry->request_id, id);
 			json_key_cstr(w, "entry", id);

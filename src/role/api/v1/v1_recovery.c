@@ -49,7 +49,6 @@ size_t v1_write_outstanding(struct json_writer *w, const struct holds *holds,
 			continue;
 		outstanding++;
 		json_begin_object(w);
-		json_key_u64(w, "peer_number", peers[i].peer_no);
 		json_key_peer(w, &peers[i]);
 		json_end_object(w);
 	}
