@@ -11,6 +11,40 @@ PATH = "docs/operating/runbooks.md"
 TEXT = (ROOT / PATH).read_text()
 ENTRIES = dict(re.findall(r"^## (\w+)\n(.*?)(?=^## |\Z)", TEXT, re.M | re.S))
 
+# For each alert, the item that `pinfold status` shows, or why there is none.
+ITEMS = {
+    "PinfoldNodeDown": "nodes_down",
+    "PinfoldNodeFull": "nodes_full",
+    "PinfoldDiskFull": "nodes_full",
+    "PinfoldCopiesDamaged": "pins_damaged",
+    "PinfoldCopiesMissing": "pins_short_of_nodes",
+    "PinfoldUnpinsHeldBack": "copies_held_back",
+    "PinfoldStoreErrors": "jobs_failing",
+    "PinfoldStoreReadOnly": "store_read_only",
+    "PinfoldBackupOld": "backup_old",
+    "PinfoldClockInDoubt": "clock_in_doubt",
+    "PinfoldRestoreUnfinished": "restore_mode",
+    "PinfoldInvoicesBlocked": "invoices_failing",
+    "PinfoldSecretsFailing": "jobs_failing",
+    "PinfoldClusterNodeDown": "jobs_failing",
+    "PinfoldServerCutOff": "jobs_failing",
+    "PinfoldWorkerDown": "nodes_down",
+    "PinfoldWorkerDisconnected": "nodes_down",
+    "PinfoldNatsDown": "jobs_failing",
+}
+WITHOUT_ITEM = {
+    "It fires for the items themselves.": ["PinfoldAttentionCritical", "PinfoldAttentionWarning"],
+    "It judges speed, which `pinfold slo` shows. What causes a delay has its own item.": [
+        "PinLatencyHighP95", "AssignLatencyHighP95", "GlobalDriftTooHigh", "HotPartition",
+        "PinfoldBudgetBurnFast", "PinfoldBudgetBurnMedium", "PinfoldBudgetBurnSlow"],
+    "It reports past damage. Damage that is not repaired is an item.": ["PinfoldBlocksDamaged"],
+    "Messages are only hints, so the store repeats the work of a dead letter.": ["PinfoldDeadLetters"],
+    "Only Prometheus knows which servers should run. The others take over.": [
+        "PinfoldServerDown", "PinfoldShardsUncovered"],
+    "No server answers, so `pinfold status` fails.": ["PinfoldDown"],
+    "It concerns the configuration of Prometheus.": ["PinfoldMetricsAbsent"],
+}
+
 
 class Runbooks(unittest.TestCase):
     def test_alerts_link_to_their_entries(self):
@@ -18,6 +52,11 @@ class Runbooks(unittest.TestCase):
         for name, alert in ALERTS.items():
             self.assertEqual(alert["annotations"]["runbook_url"], f"{PATH}#{name.lower()}")
         self.assertLessEqual(set(re.findall(r"\]\(#(\w+)\)", TEXT)), {name.lower() for name in ENTRIES})
+
+    def test_every_alert_has_an_attention_item_or_a_reason(self):
+        self.assertCountEqual(ALERTS, [*ITEMS, *(name for names in WITHOUT_ITEM.values() for name in names)])
+        codes = re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/reference/attention.md").read_text(), re.M)
+        self.assertLessEqual(set(ITEMS.values()), set(codes))
 
     def test_the_monitoring_page_lists_every_alert(self):
         page = (ROOT / "docs/reference/monitoring.md").read_text()

@@ -1,13 +1,17 @@
 """Every item of the attention list is provoked, found in all its outlets, and gone after its remedy (rule R19).
 
-usage: attention_test.py Content|Service|Database|Owners|Money|Nodes|NodeRestarts|Audiences
+usage: attention_test.py Content|Service|Jobs|Database|Owners|Money|Nodes|NodeRestarts|Audiences
 
 A method named after a code provokes the item, yields while it is there, and then applies the remedy.
+The command that the item prints is run as printed: by the scenario if it changes something, and otherwise for it.
 """
 
 import json
 import os
+import pty
 import re
+import signal
+import ssl
 import subprocess
 import time
 
@@ -16,12 +20,14 @@ import servers
 from distributed import Worker
 from lost_found_test import FOUND, plant
 from mail_test import PASSWORD, SENDER, USER, MailServer
-from payments import FAST, PAYER, SHOP, TOKEN, FakeChain, Receiver, ask, await_payment, clock_at, issue
+from node_errors_test import ERROR, FailingProxy
+from payments import FAST, PAYER, SHOP, TOKEN, FakeChain, OwnProvider, Receiver, ask, await_payment, clock_at, issue
 from servers import Pinfold, cid_of, peer_id, stays, until
 
 FAIL_WRITES = os.environ.get("FAIL_WRITES", str(servers.ROOT / "build/test/lib/libfail_writes.so"))
 HOUR, DAY = 3600, 86400
 SCENARIOS = set()
+READS = re.compile(r"pinfold (status|drift|usage|get|\w+ (ls|get|log|check|status))\b")
 
 
 def items(p, key=None):
@@ -34,11 +40,19 @@ def metric(p):
     return {(code, severity): int(value) for code, severity, value in series}
 
 
+def operator_key(p):
+    key = p.owner_key("ops", "read")
+    p.cli("role", "add", "key:" + key.split("_")[2], "operator", "--all-owners")
+    return key
+
+
 def text_of(p, path):
     return p.ask("GET", path).body.decode()
 
 
 class Installation(servers.Story):
+    where = ()  # the options that reach its database
+
     def serve(self, n=1, *fake_options, prepare=lambda p: None, **options):
         self.nodes = [self.fake("--id", peer_id(f"node {i}"), *fake_options) for i in range(n)]
         options = FAST | {"peer_grace": "1h", "worker_retry_min": "50ms", "worker_retry_max": "200ms"} | options
@@ -71,21 +85,59 @@ class Installation(servers.Story):
         for node in self.nodes:
             node.fault("fail", on="pin/add", text="no-provider")
 
+    def as_printed(self, typed="", code=0, **values):
+        """Runs the item's command at a terminal, with the values of its first subject for the words in capitals."""
+        subject = (self.item["affected"] or [{}])[0]
+        values = {"ID": subject.get("id"), "PEER": subject.get("id"), "OWNER": subject.get("owner")} | values
+        words = [values.get(word, word) for word in self.item["command"].split()[1:]]
+        words += self.where if words[0] in ("schema", "store") else []
+        env = self.p.env(PINFOLD_DATA=str(self.p.dir))
+        keyboard, terminal = pty.openpty()
+        os.write(keyboard, typed.encode())
+        done = subprocess.run([servers.PROGRAM, *words], env=env, cwd=self.p.dir.parent, stdin=terminal, text=True,
+                              capture_output=True, timeout=servers.PATIENCE, check=False)
+        os.close(keyboard)
+        os.close(terminal)
+        self.assertEqual(done.returncode, code, (words, done.stdout, done.stderr))
+        self.has_run_command = True
+        return done
+
+    def apply_remedy(self):
+        self.p.cli(*re.search("`pinfold (.*?)`", self.item["affected"][0]["remedy"])[1].split())
+
+    def serve_with_tls(self):
+        """The certificate is valid for two days."""
+        self.cert, key = servers.self_signed(self.dir, self._testMethodName)
+
+        def with_tls(p):
+            p.url, p.context = p.url.replace("http", "https"), ssl._create_unverified_context()
+            plain = p.env
+            p.env = lambda **more: plain(**{"PINFOLD_CA": str(self.cert)} | more)
+
+        return self.serve(prepare=with_tls, tls_cert_file=str(self.cert), tls_key_file=str(key))
+
+    def renew_certificate(self, code):
+        command = ["openssl", "x509", "-in", self.cert, "-signkey", self.cert.with_suffix(".key"), "-days", "90"]
+        subprocess.run([*command, "-out", self.cert], check=True, capture_output=True)
+        stays(lambda: code in items(self.p), "the old certificate is still in use", 2.5)
+        self.p.process.send_signal(signal.SIGHUP)
+
     def follow_through(self, code):
         steps = getattr(self, code)()
         expected, p = next(steps), self.p
         until(lambda: expected in json.dumps(items(p).get(code)), f"{code} says {expected}")
-        item = items(p)[code]
+        self.item = item = items(p)[code]
         critical = any(other["severity"] == "critical" for other in items(p).values())
         shown = p.cli("status", "--check", code=int(critical)).stdout
         self.assertIn(f"{item['severity']} {code}: ", shown.split("\nserver ")[0])
         self.assertIn(f"Run: {item['command']}\n", p.cli("status").stdout)
-        words = [word for word in item["command"].split()[1:3] if re.fullmatch("[a-z]+", word)]
-        for flag in re.findall(r"--[a-z-]+", item["command"]):
-            self.assertIn(flag, p.cli("help", *words).stdout)
         self.assertGreater(metric(p)[code, item["severity"]], 0)
         until(lambda: re.search(f'attention={code} .*msg="needs attention', p.log.read_text()), "it is logged")
+        self.has_run_command = False
+        if READS.match(item["command"]) and code != "checks_failed":
+            self.as_printed(code=int(item["command"].startswith(("pinfold peer check", "pinfold get"))))
         self.assertIsNone(next(steps, None))
+        self.assertTrue(self.has_run_command, item["command"])
         until(lambda: code not in items(p), f"{code} is gone")
         self.assertNotIn(code, p.cli("status").stdout)
         self.assertEqual(metric(p)[code, item["severity"]], 0)
@@ -181,6 +233,8 @@ class Content(Installation):
         yield "not restored yet: 5"
         self.assertEqual(p.ask("GET", "/v1/usage").json["pins"]["pinned"], 4)  # they wait for the first
         self.nodes[0].fault("none")
+        until(lambda: len(self.nodes[0].pins()) == 5, "they are pinned again")
+        self.as_printed()
 
     def pins_short_of_nodes(self):
         p = self.serve(2)
@@ -199,7 +253,7 @@ class Content(Installation):
         self.nodes[0].fault("late-error", on="dag/export", times=1, text="no-decoder")
         p.cli("pin", "verify", pin, "--wait", code=1)
         yield pin
-        p.cli("pin", "verify", pin, "--wait")
+        self.as_printed()
 
     def lost_found(self):
         p = self.serve(worker_compare="1s")
@@ -213,13 +267,13 @@ class Content(Installation):
         p.cli("deny", "add", cid_of("denied"))
         plant(p, self.nodes[0], cid_of("denied"))
         yield cid_of("denied")
-        p.cli("pin", "rm", cid_of("denied"), "--owner", FOUND)
+        self.as_printed()
 
     def copies_held_back(self):
         p = self.serve(2, planner_guard_min="0", planner_guard_permille="0")
         p.cli("pin", "update", self.pin("double", replicas=2), "--replicas", "1")
         yield "1 surplus copy"
-        p.cli("resume", "--yes")
+        self.as_printed("y\n")
 
     def backlog(self):
         p = self.serve(worker_max_fetches="1", worker_max_patient="0")
@@ -248,28 +302,33 @@ class Service(Installation):
         scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1)
         self.addCleanup(scylla.stop)
         self.serve(store="scylla", scylla_hosts="127.0.0.1", scylla_port=str(scylla.port))
+        self.where = ["--store", "scylla", "--scylla-hosts", "127.0.0.1", "--scylla-port", str(scylla.port)]
         scylla.order("fault op=EXECUTE of=owner_pins do=error code=8704 text=refused times=100000")
         yield "lost+found"
         self.assertFalse(self.p.ask("GET", "/v1/attention").json["complete"])
         scylla.order("heal")
+        self.as_printed()
 
     def restore_mode(self):
         self.serve().cli("store", "mark-restored", "--data", str(self.p.dir))
         yield "It was restored at"
-        self.p.cli("resume", "--yes")
+        self.as_printed("y\n")
 
     def billing_paused(self):
         p = self.serve()
         p.cli("price", "set", "default", "--currency", "USD", "--rate", "1")
         p.cli("store", "mark-restored", "--data", str(p.dir))
         yield "no invoice is issued"
-        self.assertIn("--last-serial", p.cli("resume", "--yes", code=1).stderr)
-        p.cli("billing", "resume", "--last-serial", "0", "--yes")
+        refusal = p.cli("resume", "--yes", code=1).stderr
+        self.assertIn("run `pinfold resume --last-serial 0 --yes`", refusal)
+        self.assertNotIn("400", refusal)
+        self.assertIn("The last serial number that was issued (0,", self.as_printed("y\n0\n").stderr)
 
     def clock_in_doubt(self):
         self.serve()
         self.set_clock_ahead(365 * DAY)
         yield "This work waits: expiry"
+        self.as_printed("y\n", code=1)  # the clock of this machine disagrees
         self.set_clock_ahead(0)
 
     def backup_old(self):
@@ -277,7 +336,9 @@ class Service(Installation):
         self.assertNotIn("backup_old", items(p))
         self.set_clock_ahead(27 * HOUR)
         yield "None was made yet"
-        p.cli("store", "backup", str(self.dir / "backup"), "--data", str(p.dir))
+        self.assertIn("\nlast backup  none\n", p.cli("status").stdout)
+        self.as_printed(DIR=str(self.dir / "backup"))
+        self.assertNotIn("last backup  none", p.cli("status").stdout)
 
     def nodes_down(self):
         self.serve(2)
@@ -290,13 +351,120 @@ class Service(Installation):
         pins = [self.pin(str(n)) for n in range(9)]
         yield "90% of Datastore.StorageMax"
         p.unpin(pins[0])
+        self.as_printed()
 
     def drains_stalled(self):
         p = self.serve(2)
         self.pin("double", replicas=2)
         p.cli("peer", "drain", peer_id("node 0"))
         yield "it needs 2 copies"
+        self.as_printed(code=1)
         p.cli("peer", "drain", peer_id("node 0"), "--allow-fewer")
+
+
+@scenarios
+class Jobs(Installation):
+    """node_errors_test.py has the jobs on real nodes, and outside_errors_test.py those with other systems."""
+
+    def jobs_failing(self):
+        (secrets := self.dir / "secrets").touch(0o600)
+        secrets.write_text(json.dumps({"pepper_1": "1" * 32}))
+        self.serve(auth_secrets_file=str(secrets), auth_secrets_refresh="1s")
+        moved = secrets.rename(self.dir / "moved")
+        yield "No such file"
+        moved.rename(secrets)
+
+    def certificates_expiring(self):
+        p = self.serve_with_tls()
+        self.assertEqual(items(p), {})
+        self.set_clock_ahead(37 * HOUR)
+        yield "send the process SIGHUP"
+        self.renew_certificate("certificates_expiring")
+
+    def certificates_expired(self):
+        p = self.serve_with_tls()
+        self.set_clock_ahead(49 * HOUR)
+        yield "tls.cert_file expired at"
+        refusal = p.cli("status", code=3, **clock_at(time.time() + 49 * HOUR)).stderr
+        self.assertIn("its certificate has expired", refusal)
+        self.renew_certificate("certificates_expired")
+
+    def nodes_cannot_write(self):
+        p, proxy = self.serve(0), FailingProxy(self.fake().port)
+        p.cli("peer", "add", f"http://127.0.0.1:{proxy.port}")
+        proxy.broken = ["pin/add", "block/put"]
+        pin = p.pin(cid_of("waits"))
+        yield ERROR
+        self.assertEqual(self.item["count"], 1)
+        self.assertNotIn("nodes_full", items(p))
+        proxy.broken = []
+        until(lambda: p.status(pin) == "pinned", "it is pinned")
+
+    def node_jobs_failing(self):
+        p = self.serve()
+        self.nodes[0].fault("fail", on="repo/gc", text="odd-error")
+        p.cli("peer", "gc", "1")
+        yield "garbage collection: odd-error"
+        self.nodes[0].fault("none")
+        self.apply_remedy()
+
+    def copies_stuck(self):
+        p = self.serve()
+        self.nodes[0].fault("fail", on="pin/rm", text="odd-error")
+        for n in range(7):
+            p.unpin(self.pin(str(n)))
+        yield "7 copies"
+        self.assertEqual(items(p, operator_key(p))["copies_stuck"]["affected"], [])
+        self.nodes[0].fault("none")
+
+    def nodes_shared(self):
+        p = self.serve(worker_compare="1s")
+        other = Pinfold(self.dir / "other", [self.nodes[0].url]).start()
+        other.cli("pin", "add", cid_of("theirs"), "--wait")
+        store = other.ask("GET", "/v1/status").json["store_id"]
+        other.stop()
+        yield store
+        self.assertIn("26 lower-case", p.cli("peer", "verify", "1", "--acknowledge", "x", code=1).stderr)
+        self.apply_remedy()
+
+    def invoices_failing(self):
+        provider = OwnProvider(self)
+        provider.down = True
+        token = {"PINFOLD_BILLING_EXTERNAL_TOKEN": "token"}
+        p = self.tenant(prepare=lambda p: p.up_env.update(token), billing_external_http_url=provider.url)
+        issue(p, "acme", "http")
+        yield "503"
+        self.assertEqual(items(p, operator_key(p))["invoices_failing"]["affected"], [])
+        self.assertEqual(items(p, self.key), {})
+        provider.down = False
+
+    def test_a_node_that_is_added_again_is_checked(self):
+        p = self.serve(worker_compare="1h")
+        self.pin("kept")
+        self.nodes[0].order("lose", arg=cid_of("kept"))
+        p.cli("peer", "add", self.nodes[0].url)
+        until(self.nodes[0].pins, "it is pinned again")
+
+    def test_a_reinstalled_node_replaces_the_old_one(self):
+        p, old = self.serve(0, worker_compare="1s", peer_suspect_after="2s"), self.fake()
+        p.cli("peer", "add", old.url)
+        self.pin("kept")
+        old.order("lose", arg=cid_of("kept"))
+        until(lambda: "lost 1 pin" in p.log.read_text(), "the old node has lost a pin")
+        old.stop()
+        new = self.fake("--port", str(old.port), "--id", peer_id("new"))
+        for _ in range(2):
+            said = "Node 2 has replaced node 1 at this address; remove node 1"
+            until(lambda said=said: said in p.cli("status").stdout, "the remedy names both")
+            self.item = items(p)["nodes_down"]
+            p.stop()
+            p.start()
+        self.apply_remedy()
+        until(new.pins, "the new node gets the copy")
+        p.stop()
+        p.start()
+        self.pin("after a restart")
+        self.assertNotRegex(p.log.read_text(), r"lost \d{9}")
 
 
 @scenarios
@@ -323,7 +491,7 @@ class Database(OnScylla):
         self.p.cli("cql", *self.where, three)
         self.p.start()
         yield "17 tables"
-        self.p.cli("schema", "apply", *self.where)
+        self.as_printed()
 
     def database_tombstones(self):
         self.assertIn("`nodetool cluster repair ipfs_pins`", self.pile_up_tombstones())
@@ -339,6 +507,24 @@ class Owners(Installation):
         yield "acme"
         self.assertEqual(items(self.p, self.key)["owners_suspended"]["severity"], "warning")
         self.p.cli("owner", "set", "acme", "--disabled", "false")
+
+    def test_a_closed_owner_is_not_suspended(self):
+        p = self.tenant()
+        p.cli("owner", "set", "acme", "--disabled", "true")
+        p.cli("owner", "rm", "acme")
+        self.assertEqual(items(p), {})
+
+    def pins_exceed_nodes(self):
+        p = self.tenant(n=3)
+        pin = p.pin(cid_of("five"), self.key, replicas=5)
+        yield pin
+        p.cli("status", "--check", "--strict")
+        p.cli("status", "--check", "--strict", PINFOLD_KEY=self.key, code=1)
+        p.cli("pin", "update", pin, "--replicas", "3", PINFOLD_KEY=self.key)
+        until(lambda: p.status(pin, self.key) == "pinned", "it is pinned")
+        self.nodes[2].stop()
+        p.cli("peer", "rm", peer_id("node 2"), "--lost")
+        until(lambda: "pins_short_of_nodes" in items(p), "a lost node is the operator's matter")
 
     def quota_reached(self):
         self.tenant().cli("owner", "set", "acme", "--max-pins", "1")
@@ -393,7 +579,9 @@ class Owners(Installation):
         yield hook
         self.assertEqual(items(p)["webhooks_disabled"]["severity"], "warning")
         receiver.status = 204
-        p.cli("webhook", "test", hook, "--all-owners")
+        self.assertIn("use --all-owners instead of --owner", self.item["affected"][0]["remedy"])
+        self.item["command"] = self.item["command"].replace("--owner OWNER", "--all-owners")
+        self.as_printed()
         until(lambda: "pin.pinned" in receiver.types(), "the refused event arrives")
 
     def webhooks_failing(self):
@@ -402,9 +590,7 @@ class Owners(Installation):
         receiver.status = 500
         self.pin("announced", self.key)
         yield "the receiver answers 500"
-        item = items(p)["webhooks_failing"]
-        filled = {"ID": item["affected"][0]["id"], "OWNER": item["affected"][0]["owner"]}
-        self.assertIn("500", p.cli(*(filled.get(word, word) for word in item["command"].split()[1:])).stdout)
+        self.assertIn("500", self.as_printed().stdout)
         receiver.status = 204
 
     def opt_outs_exposed(self):
@@ -465,12 +651,13 @@ class Money(WithBilling):
         self.transfer_from_a_stranger(10**6)
         yield "no owner pays from this address"
         self.assertNotIn("transfers_unmatched", items(self.p, self.key))
+        self.assertEqual(items(self.p, operator_key(self.p))["transfers_unmatched"]["affected"], [])
         self.p.cli("payment", "assign", "1", items(self.p)["transfers_unmatched"]["affected"][0]["id"])
 
     def transfers_dust(self):
         self.transfer_from_a_stranger(1)
         yield "1 transfer"
-        self.p.cli(*items(self.p)["transfers_dust"]["command"].split()[1:])
+        self.as_printed()
 
     def usage_unbilled(self):
         p, today = self.tenant(clock_max_gap="0s"), time.strftime("%Y-%m-%d", time.gmtime())
@@ -484,7 +671,7 @@ class Money(WithBilling):
         self.assertNotIn("usage_unbilled", items(p, self.key))
         ask(p, "account", "set", "--exempt", "true")
         for month in {today[:7], time.strftime("%Y-%m", time.gmtime(time.time() + 16 * DAY))}:
-            p.cli("invoice", "issue", "--owner", "acme", "--period", month, code=1)
+            self.as_printed(OWNER="acme", MONTH=month, code=1)
 
     def mail_failing(self):
         smtp = MailServer(self)
@@ -519,13 +706,14 @@ class Money(WithBilling):
     nodes_hash_on_read_off="hash_on_read",
     nodes_default_storage_max="storage_max",
     nodes_outdated="version",
+    nodes_disk_too_small="disk",
 )
 class Nodes(RealNodes):
     def nodes_collectable(self):
         (path := self.dir / "removed").write_bytes(os.urandom(8 << 20))
         self.p.unpin(json.loads(self.p.cli("add", "--json", "--wait", "--replicas", "1", str(path)).stdout)["id"])
         yield "about 8 MiB, most of it from owner admin"
-        self.p.cli("peer", "gc", items(self.p)["nodes_collectable"]["affected"][0]["id"])
+        self.as_printed()
 
     def test_sound_nodes_need_no_attention(self):
         self.assertEqual(items(self.p), {})
@@ -545,7 +733,9 @@ class Audiences(Installation):
     def test_every_code_has_a_scenario_and_a_runbook_entry(self):
         p = self.serve()
         self.assertEqual(items(p), {})
-        self.assertTrue(p.cli("status", "--check").stdout.startswith("Nothing needs attention.\n"))
+        self.pin("one")
+        first = r"Nothing needs attention.\n\nnodes +1 of 1 up\nspace .* free, .*\npins +1 pinned; .*\ncopies +1 pinned, 0 m"
+        until(lambda: re.match(first, p.cli("status", "--check").stdout), "the figures follow the items")
         codes = {code for code, _ in metric(p)}
         self.assertEqual(codes, SCENARIOS)
         manual = (servers.ROOT / "docs/reference/attention.md").read_text()
@@ -553,8 +743,7 @@ class Audiences(Installation):
 
     def test_a_caller_sees_only_the_pins_that_it_may_read(self):
         p = self.serve(2, worker_compare="1s")
-        ada, bob, operator = p.owner_key("ada"), p.owner_key("bob"), p.owner_key("ops", "read")
-        p.cli("role", "add", "key:" + operator.split("_")[2], "operator", "--all-owners")
+        ada, bob, operator = p.owner_key("ada"), p.owner_key("bob"), operator_key(p)
         pin = self.pin("secret plans", ada, allocations=[peer_id("node 0")])
         self.nodes[0].fault("close")
         until(lambda: "pins_unavailable" in items(p, operator), "the operator sees it")

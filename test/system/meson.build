@@ -107,6 +107,7 @@ foreach name, t : {
   'node_errors_repositories': ['node_errors_test.py', ['Repositories'], ['once', 'more']],
   'node_errors_remote': ['node_errors_test.py', ['RemoteEachCommand', 'RemoteRepositories'], ['once', 'full']],
   'node_errors_disks': ['node_errors_test.py', ['Disks', 'RemoteDisks'], ['once', 'full']],
+  'outside_errors': ['outside_errors_test.py', [], ['once', 'more']],
   'nginx': ['balancers_test.py', ['BehindNginx', 'SmallBodyLimit'], ['more']],
   'haproxy': ['balancers_test.py', ['BehindHaproxy'], ['once', 'full']],
   'several_machines': ['several_machines_test.py', ['Readiness', 'Limits', 'Clocks', 'Workers'], ['more']],
@@ -127,7 +128,7 @@ foreach name, t : {
 endforeach
 foreach name, suites : {'Content': ['more'], 'Service': ['once', 'more'], 'Owners': ['once', 'more'], 'Audiences': [],
                         'Money': ['once', 'full'], 'Database': ['once', 'more'], 'Nodes': ['once', 'more'],
-                        'NodeRestarts': ['once', 'full']}
+                        'Jobs': ['once', 'more'], 'NodeRestarts': ['once', 'full']}
   test('system/attention_' + name.to_lower(), test_python, args: [files('attention_test.py'), name],
     depends: [pinfold, fake_kubo_server, skew_clock, fail_writes], suite: ['system'] + suites, timeout: 900,
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path(), 'FAIL_WRITES': fail_writes.full_path()})
