@@ -95,7 +95,7 @@ groups:
         expr: |
           max by (job, code) (attention_affected{job=~"pinfold.*", severity="warning",
             code!~"nodes_down|nodes_full|pins_damaged|copies_held_back|backup_old",
-            code!~"clock_in_doubt|restore_mode|billing_paused"}) > 0
+            code!~"clock_in_doubt|restore_mode|billing_paused|database_nodes_down"}) > 0
         for: 15m
         labels: {severity: warning}
         annotations:

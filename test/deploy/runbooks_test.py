@@ -26,7 +26,7 @@ ITEMS = {
     "PinfoldRestoreUnfinished": "restore_mode",
     "PinfoldInvoicesBlocked": "invoices_failing",
     "PinfoldSecretsFailing": "jobs_failing",
-    "PinfoldClusterNodeDown": "jobs_failing",
+    "PinfoldClusterNodeDown": "database_nodes_down",
     "PinfoldServerCutOff": "jobs_failing",
     "PinfoldWorkerDown": "nodes_down",
     "PinfoldWorkerDisconnected": "nodes_down",

@@ -90,7 +90,7 @@ class Installation(servers.Story):
         subject = (self.item["affected"] or [{}])[0]
         values = {"ID": subject.get("id"), "PEER": subject.get("id"), "OWNER": subject.get("owner")} | values
         words = [values.get(word, word) for word in self.item["command"].split()[1:]]
-        words += self.where if words[0] in ("schema", "store") else []
+        words += self.where if words[0] in ("schema", "store", "cql") else []
         env = self.p.env(PINFOLD_DATA=str(self.p.dir))
         keyboard, terminal = pty.openpty()
         os.write(keyboard, typed.encode())
@@ -105,9 +105,9 @@ class Installation(servers.Story):
     def apply_remedy(self):
         self.p.cli(*re.search("`pinfold (.*?)`", self.item["affected"][0]["remedy"])[1].split())
 
-    def serve_with_tls(self):
+    def serve_with_tls(self, expired=False):
         """The certificate is valid for two days."""
-        self.cert, key = servers.self_signed(self.dir, self._testMethodName)
+        self.cert, key = servers.self_signed(self.dir, self._testMethodName, expired=expired)
 
         def with_tls(p):
             p.url, p.context = p.url.replace("http", "https"), ssl._create_unverified_context()
@@ -134,7 +134,7 @@ class Installation(servers.Story):
         self.assertGreater(metric(p)[code, item["severity"]], 0)
         until(lambda: re.search(f'attention={code} .*msg="needs attention', p.log.read_text()), "it is logged")
         self.has_run_command = False
-        if READS.match(item["command"]) and code != "checks_failed":
+        if READS.match(item["command"]) and code not in ("checks_failed", "store_read_only", "database_nodes_down"):
             self.as_printed(code=int(item["command"].startswith(("pinfold peer check", "pinfold get"))))
         self.assertIsNone(next(steps, None))
         self.assertTrue(self.has_run_command, item["command"])
@@ -297,6 +297,8 @@ class Service(Installation):
         until(lambda: p.ask("POST", "/v1/pins", {"cid": cid_of("refused")}).status == 507, "a write is refused")
         yield "No space left"
         switch.unlink()
+        until(lambda: "store_read_only" not in items(p), "the disk has space")
+        self.as_printed()
 
     def checks_failed(self):
         scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1)
@@ -358,8 +360,9 @@ class Service(Installation):
         self.pin("double", replicas=2)
         p.cli("peer", "drain", peer_id("node 0"))
         yield "it needs 2 copies"
-        self.as_printed(code=1)
         p.cli("peer", "drain", peer_id("node 0"), "--allow-fewer")
+        until(lambda: not self.nodes[0].pins(), "the node is empty")
+        self.as_printed()
 
 
 @scenarios
@@ -382,12 +385,15 @@ class Jobs(Installation):
         self.renew_certificate("certificates_expiring")
 
     def certificates_expired(self):
-        p = self.serve_with_tls()
+        self.serve_with_tls()
         self.set_clock_ahead(49 * HOUR)
         yield "tls.cert_file expired at"
-        refusal = p.cli("status", code=3, **clock_at(time.time() + 49 * HOUR)).stderr
-        self.assertIn("its certificate has expired", refusal)
         self.renew_certificate("certificates_expired")
+
+    def test_a_client_says_that_a_certificate_has_expired(self):
+        p = self.serve_with_tls(expired=True)
+        self.assertIn("its certificate has expired", p.cli("status", code=3).stderr)
+        self.assertIn("certificates_expired", p.cli("status", "--data", str(p.dir), PINFOLD_SERVER=None).stdout)
 
     def nodes_cannot_write(self):
         p, proxy = self.serve(0), FailingProxy(self.fake().port)
@@ -472,6 +478,13 @@ class Database(OnScylla):
     def test_a_keyspace_without_tablets_is_repaired_node_by_node(self):
         self.replication = "{'class': 'SimpleStrategy', 'replication_factor': 3}"
         self.assertIn("`nodetool repair -pr ipfs_pins` on every node", self.pile_up_tombstones())
+
+    def database_nodes_down(self):
+        scylla = self.on_scylla()
+        scylla.order("down 2")
+        yield "1 database node"
+        self.assertIn("127.0.0.2", self.as_printed(code=1).stdout)
+        scylla.order("up 2")
 
     def database_not_durable(self):
         scylla = self.on_scylla("sync periodic 2")

@@ -269,6 +269,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.one = "The store has no backup from the last 26 hours.",
 		.command = "pinfold store backup DIR",
 	},
+	[ATTENTION_DATABASE_NODES_DOWN] = {
+		.name = "database_nodes_down",
+		.severity = SEVERITY_WARNING,
+		.one = "database node cannot be reached.",
+		.many = "database nodes cannot be reached.",
+		.command = "pinfold cql check",
+	},
 	[ATTENTION_DATABASE_NOT_DURABLE] = {
 		.name = "database_not_durable",
 		.severity = SEVERITY_WARNING,

@@ -95,6 +95,11 @@ static void report_tombstones(const struct database_watch *watch, struct finding
 
 void database_watch_report(struct database_watch *watch, struct findings *found)
 {
+	struct cql_counters counters;
+
+	cql_counters(store_scylla_session(watch->backend), &counters);
+	findings_add(found, (struct attention_finding){ .code = ATTENTION_DATABASE_NODES_DOWN,
+							.count = counters.nodes_down });
 	pthread_mutex_lock(&watch->lock);
 	findings_merge(found, watch->settings, false);
 	pthread_mutex_unlock(&watch->lock);
