@@ -37,7 +37,9 @@ static bool rpc(struct provider_call *c, const char *method, json_t *params, jso
 	message = doc_string(json_object_get(reply, "error"), "message");
 	if (!result && !(strstr(message, "null round") && !strcmp(method, "eth_getBlockByNumber")))
 		return err_set(err, ERR_UNAVAILABLE, "EVM node: %s: %s", method,
-			       *message ? message : "no result");
+			       *message ? message
+					: arena_printf(c->mem, "no result, with HTTP status %ld",
+						       status));
 	*out = json_incref(result);
 	return true;
 }
