@@ -177,6 +177,7 @@ static const struct source {
 	{ "/parameters/profile/schema", import_profile },
 	{ "/NodeCheck/properties/result", node_verdict },
 	{ "/verification/properties/state", verification },
+	{ "/collection/properties/state", v1_collection_state_name },
 	{ "/properties/scope", scope },
 	{ "/properties/severity", severity },
 	{ "/schemas/Role", role },

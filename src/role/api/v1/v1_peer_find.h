@@ -28,6 +28,16 @@ void v1_write_strays(struct call *c, struct json_writer *w, uint32_t peer_no);
 /* The administrative state as the API spells it: "active", "paused", ... */
 const char *v1_wish_name(enum peer_wish wish);
 
+enum collection_state {
+	COLLECTION_RUNNING,
+	COLLECTION_POSTPONED,
+	COLLECTION_DONE,
+	COLLECTION_FAILED
+};
+
+/* The name of such a state; NULL after the last. */
+const char *v1_collection_state_name(unsigned state);
+
 /* What /v1/drift calls the work that is open on a copy. */
 static inline const char *v1_drift_op_name(bool desired)
 {

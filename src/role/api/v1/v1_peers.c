@@ -127,22 +127,32 @@ static void write_verification(struct call *c, struct json_writer *w, uint32_t p
 	json_end_object(w);
 }
 
+const char *v1_collection_state_name(unsigned state)
+{
+	static const char *const names[] = { [COLLECTION_RUNNING] = "running",
+					     [COLLECTION_POSTPONED] = "postponed",
+					     [COLLECTION_DONE] = "done",
+					     [COLLECTION_FAILED] = "failed" };
+
+	return state < ARRAY_LEN(names) ? names[state] : NULL;
+}
+
 static void write_collection(struct call *c, struct json_writer *w, uint32_t peer_no)
 {
 	struct worker_node node;
-	const char *state;
+	enum collection_state state;
 
 	if (!nodes_get(c->api->options.nodes, peer_no, &node))
 		return;
 	if (node.gc != GC_NONE || node.gc_postponed)
-		state = node.gc_postponed ? "postponed" : "running";
+		state = node.gc_postponed ? COLLECTION_POSTPONED : COLLECTION_RUNNING;
 	else if (node.gc_at > 0)
-		state = node.gc_failed ? "failed" : "done";
+		state = node.gc_failed ? COLLECTION_FAILED : COLLECTION_DONE;
 	else
 		return;
 	json_key(w, "collection");
 	json_begin_object(w);
-	json_key_cstr(w, "state", state);
+	json_key_cstr(w, "state", v1_collection_state_name(state));
 	json_key_time_if(w, "finished", node.gc_at);
 	json_key_u64(w, "blocks", node.gc_collected);
 	json_key_str_if(w, "error", slice_str(node.gc_error));
