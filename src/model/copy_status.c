@@ -154,6 +154,11 @@ bool copy_is_narrowing(const struct copy *copy)
 	       copy->state == COPY_PINNED;
 }
 
+bool copy_survives_as_dag(const struct copy *copy)
+{
+	return copy_is_survivor(copy) && copy_stated_holding(copy) == HOLDS_DAG;
+}
+
 bool copy_has_failed(const struct copy *copy)
 {
 	return copy->state == COPY_ERROR || copy->attempts > 0 || copy->failing_since > 0;

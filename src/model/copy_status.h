@@ -160,6 +160,9 @@ bool copy_is_kept_unordered(const struct copy *copy);
 /* It is pinned, and its worker is to keep only the root block. */
 bool copy_is_narrowing(const struct copy *copy);
 
+/* Its removal was refused, and its worker has seen a pin of the whole DAG, whatever the order's mode is. */
+bool copy_survives_as_dag(const struct copy *copy);
+
 /* The mode of the pin behind a report that answers no known order.  In doubt it is recursive. */
 enum pin_mode copy_found_mode(const struct copy *copy);
 

@@ -216,12 +216,32 @@ static void read_failures(struct step *s)
 		chase[k]->failing = true;
 }
 
+static bool is_one_block(const struct step *s)
+{
+	const struct slice cid = s->view->requests[0].request->create
+					 ? s->view->requests[0].request->create->cid
+					 : (struct slice){ 0 };
+
+	return cid_is_raw(cid);
+}
+
+/* Only an order reduces a DAG to its root, and a direct request is not charged before that (rule R14). */
+static bool keeps_unwanted_dag(const struct step *s, const struct copy *c)
+{
+	if (s->n_demands == 0 || s->mode != PIN_DIRECT)
+		return false;
+	if (s->view->restored || is_one_block(s))
+		return false;
+	return copy_survives_as_dag(c);
+}
+
 /* One whose node is absent is desired again as a lost copy, so that it stops counting. */
-static bool can_revive(const struct spot *spot)
+static bool can_revive(const struct step *s, const struct spot *spot)
 {
 	if (spot->copy && is_absent(spot))
 		return copy_is_survivor(spot->copy) || copy_is_kept_unordered(spot->copy);
-	return is_survivor(spot) && spot->peer->wish == PLACE_ACTIVE;
+	return is_survivor(spot) &&
+	       (spot->peer->wish == PLACE_ACTIVE || keeps_unwanted_dag(s, spot->copy));
 }
 
 /* The good copies, apart from that of `without`, which may be NULL. */
@@ -247,7 +267,7 @@ static void revive_survivors(struct step *s)
 	bool any = false;
 
 	for (const struct spot *spot = s->spots; spot < end; spot++)
-		any |= can_revive(spot);
+		any |= can_revive(s, spot);
 	for (const struct demand *d = s->demands; any && d < s->demands + s->n_demands; d++) {
 		const struct other_copies good = count_good(s, d, NULL);
 
@@ -257,7 +277,7 @@ static void revive_survivors(struct step *s)
 			continue;
 		for (struct spot *spot = s->spots; spot < end; spot++)
 			spot->revived |=
-				can_revive(spot) &&
+				can_revive(s, spot) &&
 				!copy_is_excess(d->rf_max, demand_allows(d, spot->peer), good);
 	}
 }
@@ -448,15 +468,6 @@ static bool retry_asked(const struct step *s, const struct copy *c)
 	       max_us(s->retry_at, s->asked_at) > past(s, c->assigned_at);
 }
 
-static bool is_one_block(const struct step *s)
-{
-	const struct slice cid = s->view->requests[0].request->create
-					 ? s->view->requests[0].request->create->cid
-					 : (struct slice){ 0 };
-
-	return cid_is_raw(cid);
-}
-
 /* A pinned DAG is reduced to its root when only that is wanted (rule R14), unless that frees nothing,
  * or a restored store may have lost the request for it. */
 static bool other_mode(const struct step *s, const struct copy *c)
@@ -559,7 +570,7 @@ static bool is_needed_stray(const struct step *s, const struct spot *spot)
 		needed |= !s->demands[k].has_minimum;
 	if (!needed || s->view->restored)
 		return false;
-	return is_stray(spot) && can_revive(spot);
+	return is_stray(spot) && can_revive(s, spot);
 }
 
 /* A copy that has no place any more but is needed until others are pinned. */
