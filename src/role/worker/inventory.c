@@ -293,17 +293,22 @@ static bool is_pinned_anew(const struct copy *copy)
 	return !copy->desired && copy_settled(copy) && copy->size > 0;
 }
 
+static bool awaits_another_fetch(const struct task *t)
+{
+	return t->copy.desired && t->turn.place == TURN_RETRY && !t->owed;
+}
+
 /* A pin under our name that no row told of: is it known, and to stay?  One that ended late, after its
  * fetch was cancelled, is taken away. */
 static bool check_suspect(struct node *node, const struct cid *cid, struct err *err)
 {
 	struct arena *mem = node->inventory->mem;
-	const struct task *task;
+	struct task *task;
 	struct bus_msg msg;
 	bool found;
 
 	task = journal_find(&node->journal, cid_slice(cid));
-	if (task) {
+	if (task && !awaits_another_fetch(task)) {
 		node->inventory->has_unknown |= !task->copy.desired;
 		return true;
 	}
@@ -313,6 +318,10 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 	if (!cluster_assignment(node->worker->options.cluster, cid_slice(cid), node->peer_no, mem,
 				&msg, &found, err))
 		return false;
+	if (task && found && msg.copy.gen >= task->copy.gen)
+		return true;
+	if (task) /* a rollback has lost its order, and its retries would hide its pinned root for ever */
+		node_forget(node, task);
 	if (!found)
 		return report_surplus(node, cid, 0, err);
 	/* Planners send no reminder for a copy that they never ordered.  If the report of its
