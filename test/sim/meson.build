@@ -55,6 +55,14 @@ test('sim resumes a fetch whose full node has restarted', pinfold_sim, args: ['-
   timeout: 300)
 test('sim shares the copies of a replacement with another pin', pinfold_sim, args: ['--seed', '2790'],
   suite: ['sim', 'more'], timeout: 300)
+test('sim drops a fetch whose order a rollback has lost', pinfold_sim, args: ['--seed', '1444'],
+  suite: ['sim', 'more'], timeout: 300)
+test('sim reduces a kept DAG to the root that is wanted', pinfold_sim, args: ['--seed', '1622'],
+  suite: ['sim', 'more'], timeout: 300)
+test('sim repeats a first measurement that has failed', pinfold_sim, args: ['--seed', '2233'],
+  suite: ['sim', 'more'], timeout: 300)
+test('sim limits a fetch whose earlier blocks are lost', pinfold_sim, args: ['--seed', '2269'],
+  suite: ['sim', 'more'], timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',
   timeout: 0, is_parallel: false)
 # 100,000 seeds on two cores.

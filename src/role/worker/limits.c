@@ -365,5 +365,7 @@ bool limits_step(struct node *node, int64_t *due_us, struct err *err)
 		if (limits->resume_at < *due_us)
 			*due_us = limits->resume_at;
 	}
-	return !may_have_filled(node) || limits->walked == limits->asked || node_measure(node, err);
+	if (limits->walked == limits->asked)
+		return true;
+	return (node->measured_at > 0 && !may_have_filled(node)) || node_measure(node, err);
 }

@@ -54,6 +54,9 @@ void partial_measured(const struct node *node, struct task *t)
 	const uint64_t grown =
 		node->used_bytes > t->used_before ? node->used_bytes - t->used_before : 0;
 
+	/* The repository has lost blocks of earlier attempts, so they need room again. */
+	if (node->used_at >= t->started_at && t->partial.facts.bytes > node->used_bytes)
+		t->partial.facts.bytes = node->used_bytes;
 	if (has_blocks(t->partial.facts)) /* those of earlier attempts would seem to be shared */
 		return;
 	if (t->fetch.seen_at <= node->used_at &&
