@@ -24,6 +24,10 @@ const struct field scrub_fields[] = {
 	      .flags = FIELD_ALWAYS),
 	FIELD("has_corrupt", field_flag, has_corrupt,
 	      "Whether the node has corrupt blocks that were not deleted.", .flags = FIELD_ALWAYS),
+	FIELD("failing_tests", field_int, failing_tests,
+	      "A bit for each test that the node has failed. A new worker repeats these.",
+	      .max = UINT32_MAX),
+	FIELD("gc_error", field_chars, gc_error, "Why its last garbage collection has failed."),
 	{ NULL },
 };
 #undef RECORD

@@ -1,6 +1,7 @@
 /* scrub_record.h -- the position of a node's scrub; see service/scrub_state.h.  Pure. */
 #pragma once
 
+#include "base/jobs.h"
 #include "model/cid.h"
 #include "json/field_table.h"
 
@@ -16,6 +17,10 @@ struct scrub_state {
 	int64_t passed_at[SCRUB_SEGMENTS]; /* when the last complete pass of each began; 0: none */
 	bool again;                        /* another round follows the running one at once */
 	bool has_corrupt; /* the node has corrupt blocks that were not deleted, pinned or not */
+
+	/* Failures that a restart of the worker must not hide. */
+	uint32_t failing_tests; /* as in struct node_faults */
+	char gc_error[JOB_REASON_MAX + 1];
 };
 
 /* The stored fields. */

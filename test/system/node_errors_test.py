@@ -259,7 +259,21 @@ class Repositories(Installation):
         self.assertEqual(self.items().keys() - {"nodes_cannot_connect"}, {"copies_stuck"})
         shutil.rmtree(self.path("denylists"))
         self.first.restart()
+        until(lambda: all(peer["up"] for peer in p.peers()), "it is up")
+        self.apply(subject["remedy"])
         until(lambda: not self.first.pins() and "copies_stuck" not in self.items(), "it is unpinned")
+
+    def test_a_removed_pin_that_kubo_never_took_leaves_no_drift(self):
+        cid = self.nodes[1].put_block(os.urandom(100))
+        self.path("denylists").mkdir()
+        self.addCleanup(shutil.rmtree, self.path("denylists"))
+        self.path("denylists/own.deny").write_text(f"/ipfs/{cid}\n")
+        self.first.restart()
+        p = self.serve([self.first])
+        pin = p.pin(cid)
+        until(lambda: "is blocked" in p.cli("drift").stdout, "the fetch fails")
+        p.unpin(pin)
+        until(lambda: not p.ask("GET", "/v1/drift").json["copies"], "nothing is left to do")
 
     def test_pins_that_vanish_with_their_blocks_are_noticed(self):
         p = self.serve()

@@ -30,8 +30,8 @@ static const char *remedy_for_collection(const struct job_failure *f, struct are
 				    f->peer);
 	return arena_printf(
 		mem,
-		"A pin on the node has a damaged block, so its copies are being checked. Once they "
-		"are repaired, run `pinfold peer gc %" PRIu32
+		"A pin on the node had a damaged block. When the node has no damaged copies left, "
+		"run `pinfold peer gc %" PRIu32
 		" --wait`. If it still fails, see the manual's page \"Scrubbing and repair\".",
 		f->peer);
 }
@@ -43,12 +43,16 @@ static const char *remedy_for_check(const struct job_failure *f, struct arena *m
 			    f->peer, strcmp(f->job, JOB_DROP) == 0 ? " --deep" : "");
 }
 
-static const char *remedy_for_unpin(const struct job_failure *f, struct arena *mem UNUSED)
+static const char *remedy_for_unpin(const struct job_failure *f, struct arena *mem)
 {
 	if (!kubo_is_blocked(f->reason))
-		return "";
-	return "Kubo cannot unpin a CID that is on its own deny list. Remove the entry from the "
-	       "node's .deny file, restart Kubo, and add the entry again when this item has ended.";
+		return remedy_for_check(f, mem);
+	return arena_printf(
+		mem,
+		"Kubo cannot unpin a CID that is on its own deny list. Remove the entry from the "
+		"node's .deny file, restart Kubo, and run `pinfold peer verify %" PRIu32
+		" --wait`. Then add the entry again.",
+		f->peer);
 }
 
 static const char *remedy_for_store(const struct job_failure *f UNUSED, struct arena *mem UNUSED)

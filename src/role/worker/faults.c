@@ -64,7 +64,7 @@ enum node_blame worker_blame(struct worker *w, uint32_t peer_no, enum self_test 
 		q->tests |= TEST_BIT(test);
 		*question = ++q->asked;
 	} else if (q->answered >= *question) {
-		blame = BLAME_INPUT;
+		blame = q->unproven & TEST_BIT(test) ? BLAME_NODE : BLAME_INPUT;
 	}
 	pthread_mutex_unlock(&w->lock);
 	if (is_new)
@@ -75,6 +75,7 @@ enum node_blame worker_blame(struct worker *w, uint32_t peer_no, enum self_test 
 void faults_publish(struct node *node)
 {
 	node->questions.failing = node->faults.failing;
+	node->questions.unproven = node->faults.unproven;
 	if (node->faults.round == 0)
 		node->questions.answered = node->questions.in_round;
 }
@@ -90,6 +91,7 @@ static uint32_t take_questions(struct node *node)
 	/* A verdict against the node waits for the end of the step, when the node's state shows it too. */
 	if (q->failing == node->faults.failing)
 		q->answered = q->in_round;
+	q->unproven = node->faults.unproven;
 	tests = q->tests;
 	q->tests = 0;
 	q->in_round = q->asked;
@@ -153,6 +155,14 @@ static struct job_run job_of(const struct node *node, enum self_test test)
 				 .at_once = true };
 }
 
+static void store_failing(struct node *node, uint32_t tests)
+{
+	if (tests == node->scrub.state.failing_tests)
+		return;
+	node->scrub.state.failing_tests = tests;
+	node->scrub.changed = node->news = true;
+}
+
 static void fail_test(struct node *node, enum self_test test, const char *reason)
 {
 	struct node_faults *f = &node->faults;
@@ -164,6 +174,7 @@ static void fail_test(struct node *node, enum self_test test, const char *reason
 			f->round |= TEST_BIT(TEST_BLOCK_PUT) | PIN_TESTS;
 	}
 	f->failing |= TEST_BIT(test);
+	store_failing(node, node->scrub.state.failing_tests | TEST_BIT(test));
 	jobs_fail(node->worker->jobs, job_of(node, test), reason);
 }
 
@@ -175,6 +186,8 @@ static void pass_test(struct node *node, enum self_test test)
 		log_info("node %u passes the test of %s again", node->peer_no,
 			 self_test_name(test));
 	f->failing &= ~TEST_BIT(test);
+	f->unproven &= ~TEST_BIT(test);
+	store_failing(node, node->scrub.state.failing_tests & ~TEST_BIT(test));
 	f->needs_pin_test &= test != TEST_PIN_ADD;
 	f->due_at[test] = node_mono_us(node) + PASSED_PAUSE * node->worker->policy.report_us;
 	jobs_clear(node->worker->jobs, job_of(node, test));
@@ -188,12 +201,13 @@ void faults_done(struct node *node, const struct kubo_done *done)
 
 	f->op = 0;
 	f->round &= ~TEST_BIT(test);
+	f->unproven |= TEST_BIT(test);
 	f->due_at[test] = node_mono_us(node) + node->worker->policy.report_us;
 	if (self_test_doubts(done->outcome, done->text))
 		fail_test(node, test, done->text);
 	else if (node_trouble(done->outcome) || done->outcome == KUBO_TIMED_OUT)
 		f->suspected |= TEST_BIT(test) & TESTS_THAT_WRITE; /* its pin may be left */
-	else
+	else if (done->outcome != KUBO_DENIED)
 		pass_test(node, test);
 	node->space_suspected |= done->outcome == KUBO_DISK_FULL && test == TEST_BLOCK_PUT;
 	if (could_write == !node_cannot_write(node))

@@ -13,6 +13,7 @@ struct node;
 
 struct node_faults { /* the sets have a TEST_BIT() for each test */
 	uint32_t failing;
+	uint32_t unproven;          /* their last run has failed, or has had no result */
 	uint32_t suspected;         /* these run when their pause is over */
 	uint32_t round;             /* those of the current round that have not ended */
 	int64_t due_at[SELF_TESTS]; /* mono; the end of each pause */
@@ -29,7 +30,7 @@ struct fault_questions {
 	/* Under the worker's lock. */
 	uint32_t tests;
 	uint64_t asked, answered;
-	uint32_t failing;
+	uint32_t failing, unproven;
 };
 
 /* Whether the node can take no copy: its disk is full, or it fails a test that a copy needs. */

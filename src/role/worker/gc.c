@@ -180,6 +180,12 @@ static void drain(struct node *node)
 	node_break_off(node, false);
 }
 
+void gc_restore_failure(struct node *node, const char *error)
+{
+	if (*error && node->gc.ended_at == 0)
+		jobs_fail(node->worker->jobs, node_job(node, JOB_COLLECTION), error);
+}
+
 /* `error` is NULL after a success. */
 static void end(struct node *node, const char *error)
 {
@@ -188,6 +194,10 @@ static void end(struct node *node, const char *error)
 	else
 		jobs_clear(node->worker->jobs, node_job(node, JOB_COLLECTION));
 	(void)snprintf(node->gc.error, sizeof(node->gc.error), "%s", error ? error : "");
+	if (strcmp(node->scrub.state.gc_error, node->gc.error) != 0) {
+		memcpy(node->scrub.state.gc_error, node->gc.error, sizeof(node->gc.error));
+		node->scrub.changed = node->news = true;
+	}
 	node->gc.phase = GC_NONE;
 	node->gc.failed = error != NULL;
 	node->gc.collected = node->gc.removed;

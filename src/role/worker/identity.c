@@ -390,8 +390,11 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 	node->newest_asked_at = node->newest_cid.len = 0;
 	if (!node->scrub.loaded && !node->scrub.state.running)
 		node->scrub.state = reply.scrub;
-	if (!node->scrub.loaded)
+	if (!node->scrub.loaded) {
 		node->scrub.state.has_corrupt |= reply.scrub.has_corrupt;
+		node->faults.suspected |= reply.scrub.failing_tests & (TEST_BIT(SELF_TESTS) - 1);
+		gc_restore_failure(node, reply.scrub.gc_error);
+	}
 	node->scrub.loaded = true;
 	node->scrub.changed = false;
 	if (report.peers_mem)

@@ -420,6 +420,10 @@ void node_ask_to_remove(struct node *node, struct task *task, const struct kubo_
 void unpin_report_failure(struct node *node, struct task *task, const char *reason);
 /* Ends that report, because the task ends or has another order. */
 void unpin_clear_failure(struct node *node, struct task *task);
+/* Reports the failures that an assignment has brought from an earlier worker. */
+void unpin_restore_failure(struct node *node, struct task *task);
+/* Ends the pause of each unpin that keeps failing, because an operator may have removed the cause. */
+void unpin_retry_stuck(struct node *node);
 
 /* ---- repair.c: damaged copies ---------------------------------------------------------- */
 
@@ -594,6 +598,8 @@ bool gc_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 bool gc_done(struct node *node, const struct kubo_done *done, struct err *err) MUST_CHECK;
 /* Counts the task as untried while it has no pin and its blocks may still be on the node. */
 void gc_count(struct node *node, struct task *task);
+/* Takes over the result of an earlier worker's last collection.  `error` is empty after a success. */
+void gc_restore_failure(struct node *node, const char *error);
 /* Counts a task among the lost pins that the store may not know of yet, or stops counting it. */
 static inline void node_set_missing(struct node *node, struct task *task, bool missing)
 {

@@ -156,10 +156,12 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 	repair_count(node, t);
 	gc_count(node, t);
 	t->to_judge = false;
-	if (t->copy.desired)
+	if (t->copy.desired) {
 		unpin_clear_failure(node, t);
-	else
+	} else {
+		unpin_restore_failure(node, t);
 		node_end_rescue(node, t);
+	}
 	if (t->op) {
 		t->renewed = true; /* what runs ends first, then the new order is looked at */
 		if (may_take_long(t->step) && !t->copy.desired)
@@ -184,6 +186,7 @@ static void revive(void *ctx, struct task *t)
 void node_revive(struct node *node)
 {
 	journal_each(&node->journal, revive, node);
+	unpin_retry_stuck(node);
 }
 
 /* ---- beginning ------------------------------------------------------------------------------ */

@@ -1,4 +1,5 @@
 /* unpin.c -- the steps of a task that removes a copy, and the pre-unpin check (rule R11). */
+#include "kubo/classify.h"
 #include "planning/wanted.h"
 #include "role/worker/carry.h"
 #include "role/worker/pin_name.h"
@@ -8,7 +9,8 @@ static struct job_run job_of(const struct node *node, const struct task *t, char
 	return (struct job_run){ .job = JOB_UNPIN,
 				 .peer = node->peer_no,
 				 .subject = SLICE_OF(text, cid_text(&t->cid, 0, text)),
-				 .at_once = t->copy.attempts > JOB_FAILURES_MIN };
+				 .at_once =
+					 !t->unpin_fails && t->copy.attempts >= JOB_FAILURES_MIN };
 }
 
 /* A tenant can pin and remove a CID that Kubo refuses to look up.  Such a copy takes no space. */
@@ -18,8 +20,31 @@ void unpin_report_failure(struct node *node, struct task *t, const char *reason)
 
 	if (t->step == TASK_PROBING && !copy_was_held(&t->copy))
 		return;
-	t->unpin_fails = true;
 	jobs_fail(node->worker->jobs, job_of(node, t, text), reason);
+	t->unpin_fails = true;
+}
+
+void unpin_restore_failure(struct node *node, struct task *t)
+{
+	if (t->unpin_fails || !copy_was_held(&t->copy))
+		return;
+	if (copy_backs_off(&t->copy) && t->copy.attempts >= JOB_FAILURES_MIN)
+		unpin_report_failure(
+			node, t, arena_printf(node->worker->mem, "%.*s", SLICE_FMT(t->copy.error)));
+}
+
+static void retry_now(void *node, struct task *t)
+{
+	if (!t->unpin_fails || t->turn.place != TURN_RETRY ||
+	    t->copy.failure == FAILURE_UNREACHABLE)
+		return;
+	if (t->copy.attempts >= JOB_FAILURES_MIN)
+		node_retry_at(node, t, node_mono_us(node));
+}
+
+void unpin_retry_stuck(struct node *node)
+{
+	journal_each(&node->journal, retry_now, node);
 }
 
 void unpin_clear_failure(struct node *node, struct task *t)
@@ -114,6 +139,8 @@ bool unpin_probed(struct node *node, struct task *t, const struct kubo_done *don
 		t->copy.size = 0;
 	if (done->outcome == KUBO_NOT_PINNED) /* what a user pins now is not ours to remove */
 		return removed(node, t, err);
+	if (!there && kubo_is_blocked(done->text) && !copy_was_held(&t->copy))
+		return removed(node, t, err); /* the same deny list has refused its fetch */
 	if (!there)
 		return node_fail_call(node, t, done, err);
 	node_ask_to_remove(node, t, &done->pin);

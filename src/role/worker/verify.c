@@ -141,6 +141,7 @@ void verify_step(struct node *node)
 		node->verify_lost = node->lost;
 		node->verify_repaired = node->repaired;
 		node->compare_at = 0;
+		unpin_retry_stuck(node);
 	}
 	v->lost = node->lost - node->verify_lost;
 	v->repaired = node->repaired - node->verify_repaired;

@@ -129,6 +129,57 @@ static void a_repository_that_shrinks_is_checked(void **state UNUSED)
 	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 0)));
 }
 
+static void failures_outlast_a_restart_of_the_worker(void **state UNUSED)
+{
+	static const struct {
+		const char *command, *job;
+	} cases[] = {
+		{ .command = "pin/add", .job = JOB_WRITE },
+		{ .command = "pin/rm", .job = JOB_UNPIN },
+		{ .command = "repo/gc", .job = JOB_COLLECTION },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+		struct ulid id;
+
+		fake_kubo_knobs(r->fake, 0)->broken = cases[i].command;
+		id = roles_pin(r, "ada", 0, NULL);
+		roles_run(r, US_PER_MIN);
+		roles_unpin(r, "ada", id);
+		assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
+		roles_run(r, US_PER_H);
+		roles_restart_worker(r);
+		roles_run(r, US_PER_S);
+		assert_int_equal(failing(r, cases[i].job), 1);
+
+		fake_kubo_knobs(r->fake, 0)->broken = NULL;
+		assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ 0 }));
+		roles_run(r, US_PER_S);
+		assert_int_equal(failing(r, JOB_UNPIN), 0);
+		assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
+		roles_run(r, US_PER_MIN);
+		roles_restart_worker(r);
+		roles_run(r, US_PER_S);
+		assert_int_equal(failing(r, NULL), 0);
+	}
+}
+
+static void a_test_without_a_result_blames_no_input(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+
+	for (int refuses = 1; refuses >= 0; refuses--) {
+		uint64_t question = 0;
+
+		fake_kubo_knobs(r->fake, 0)->refuse = refuses;
+		assert_int_equal(worker_blame(r->worker, PEER, TEST_CAT, &question), BLAME_PENDING);
+		roles_run(r, 100 * US_PER_MS);
+		assert_int_equal(worker_blame(r->worker, PEER, TEST_CAT, &question),
+				 refuses ? BLAME_NODE : BLAME_INPUT);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -138,6 +189,8 @@ int main(void)
 		cmocka_unit_test(one_good_unpin_does_not_clear_a_stuck_one),
 		cmocka_unit_test(a_failed_deletion_backs_off),
 		cmocka_unit_test(a_repository_that_shrinks_is_checked),
+		cmocka_unit_test(failures_outlast_a_restart_of_the_worker),
+		cmocka_unit_test(a_test_without_a_result_blames_no_input),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
