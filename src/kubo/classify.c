@@ -214,6 +214,18 @@ bool kubo_error_is_ordinary(const char *text)
 	       kubo_dag_is_empty(&err);
 }
 
+bool kubo_is_file_error(const char *text)
+{
+	static const char *const phrases[] = { ": permission denied", ": operation not permitted",
+					       ": read-only file system", ": input/output error",
+					       ": too many open files" };
+
+	for (size_t i = 0; i < ARRAY_LEN(phrases); i++)
+		if (strstr(text, phrases[i]))
+			return true;
+	return false;
+}
+
 bool kubo_is_blocked(const char *text)
 {
 	return strstr(text, "is blocked and cannot be provided") != NULL;

@@ -43,6 +43,9 @@ struct slice kubo_undecodable_block(const char *message);
 /* Whether a sound node gives this error for a path or a name that leads nowhere, or for an empty DAG. */
 bool kubo_error_is_ordinary(const char *text);
 
+/* Whether the node's operating system has refused access to a file. */
+bool kubo_is_file_error(const char *text);
+
 /* Whether the node's own deny list has refused a call. */
 bool kubo_is_blocked(const char *text);
 

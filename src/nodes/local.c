@@ -6,6 +6,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "kubo/classify.h"
 #include "kubo/probes.h"
 #include "model/cid.h"
 #include "nodes/idle.h"
@@ -113,9 +114,13 @@ static void assign_blame(const struct local_call *call, struct err *err)
 		worker_note_disk_full(call->link->worker, call->link->peer_no);
 	if (call->test == SELF_TESTS || !self_test_doubts(outcome, err->text))
 		return;
-	if (is_node_at_fault(call))
+	if (is_node_at_fault(call)) {
 		err_set(err, ERR_UNAVAILABLE, NODE_FAULT "%s%s", self_test_name(call->test),
 			outcome == KUBO_DISK_FULL ? ", as its disk is or was full" : "");
+	} else if (kubo_is_file_error(err->text)) { /* the test has used other files */
+		log_warn("node %u cannot use one of its files: %s", call->link->peer_no, err->text);
+		err_set(err, ERR_UNAVAILABLE, "the Kubo node cannot use one of its files");
+	}
 }
 
 static bool step_call(struct node_call *base, struct kubo_step *step, struct err *err)

@@ -45,7 +45,8 @@ const char *place_refusal_remedy(enum place_refusal why)
 	if (why != PLACE_NOT_ENOUGH_SPACE)
 		return NULL;
 	return "Kubo's Datastore.StorageMax limits a node regardless of its disk size. Raise it "
-	       "(ipfs config Datastore.StorageMax 2TB) and restart Kubo";
+	       "(ipfs config Datastore.StorageMax 2TB) and restart Kubo. A node that cannot write "
+	       "also counts as full; see `pinfold status`";
 }
 
 /* The finalizer of splitmix64: every bit of x moves every bit of the result. */

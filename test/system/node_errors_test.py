@@ -27,7 +27,7 @@ ERROR = "open /srv/kubo/secret: quota of inodes is odd"
 class FailingProxy(Proxy):
     """Answers the commands in `broken` as Kubo reports an error."""
 
-    broken, status = (), 500
+    broken, status, message = (), 500, ERROR
 
     def relay(self, client, server):
         while True:
@@ -35,13 +35,16 @@ class FailingProxy(Proxy):
                 if not (data := source.recv(65536)):
                     return
                 request = source is client and re.match(rb"POST /api/v0/([a-z/]+)", data)
-                if request and request[1].decode() in self.broken:
+                if request and request[1].decode() in self.broken and not self.spares(data):
                     self.refuse(client)
                     return
                 (server if source is client else client).sendall(data)
 
+    def spares(self, request):
+        return False
+
     def refuse(self, client):
-        body = json.dumps({"Message": ERROR, "Code": 0, "Type": "error"})
+        body = json.dumps({"Message": self.message, "Code": 0, "Type": "error"})
         head = f"HTTP/1.1 {self.status} Error\r\nConnection: close\r\nContent-Length: {len(body)}\r\n\r\n"
         client.sendall((head + body).encode())
         while client.recv(65536):
@@ -117,6 +120,14 @@ class EachCommand(Installation):
     def rpc(self, command, data=None):
         headers = {"Authorization": f"Bearer {self.p.key}", **(FORM if data else {})}
         return servers.ask(self.rpc_port, "POST", f"/api/v0/{command}", data and form(data), headers)
+
+    def test_an_error_of_one_file_names_no_path(self):
+        self.proxy.message = "rename /srv/ipfs/blocks/.temp/a /srv/ipfs/blocks/XY/b.data: permission denied"
+        self.proxy.broken, self.proxy.spares = ["add"], lambda request: b"timeout=5s" in request
+        refused = self.upload()
+        self.assertEqual(refused.status, 503, refused.body)
+        self.assertNotIn(b"/srv/ipfs", refused.body)
+        self.assertIn(self.proxy.message, self.logs())
 
     def store(self):
         """Each kind of upload works at the second attempt."""

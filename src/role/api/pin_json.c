@@ -224,7 +224,7 @@ struct slice copy_error_shown(const struct copy *c, const struct pin_extra *extr
 		[FAILURE_STALLED] = "the fetch stalled: no provider is sending the content",
 		[FAILURE_UNREACHABLE] = "the node is unreachable",
 		[FAILURE_REFUSED] = "the node rejected Pinfold's credentials",
-		[FAILURE_NO_SPACE] = "the node has no space left",
+		[FAILURE_NO_SPACE] = "the node has no space left, or cannot write",
 		[FAILURE_INVALID] = "the node cannot read this content",
 		[FAILURE_OTHER] = "the fetch failed; an administrator can see the details",
 	};
