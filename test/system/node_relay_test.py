@@ -7,9 +7,11 @@ import os
 import pathlib
 import re
 import subprocess
+import types
 
 import servers
 from distributed import Worker, two_servers
+from node_errors_test import FailingProxy
 from node_faults import failed, results
 from servers import stays, until
 
@@ -99,6 +101,20 @@ class OtherSwarm(Apart):
         p = self.serve()
         check = until(lambda: failed(p, self.second).get("connect"), "the gap is reported")
         self.assertIn("failed to negotiate security protocol", check["detail"])
+
+    def test_a_failing_relay_is_an_item_until_its_pin_is_removed(self):
+        def stuck():
+            return [item for item in p.ask("GET", "/v1/attention").json["items"] if item["code"] == "copies_stuck"]
+
+        cid = self.first.put_block(os.urandom(100))
+        proxy = FailingProxy(self.second.port)
+        proxy.broken = ["dag/import"]
+        self.nodes = [self.first, types.SimpleNamespace(url=f"http://127.0.0.1:{proxy.port}")]
+        p = self.serve(peer_relay="true")
+        pin = p.pin(cid, replicas=2)
+        self.assertEqual(until(stuck, "the relay keeps failing", patience=120)[0]["affected"][0]["id"], cid)
+        p.unpin(pin)
+        until(lambda: not stuck(), "the item ends")
 
     def test_each_server_of_a_cluster_relays_its_share(self):
         scylla = servers.FakeScylla()

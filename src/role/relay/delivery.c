@@ -28,6 +28,15 @@ static bool is_up(struct nodes *nodes, uint32_t peer)
 	return nodes_get(nodes, peer, &node) && node.state == NODE_UP;
 }
 
+static bool takes_blocks(struct nodes *nodes, uint32_t peer)
+{
+	struct worker_node node;
+
+	if (!nodes_get(nodes, peer, &node))
+		return false;
+	return node.state == NODE_UP && node.gc == GC_NONE && !node.cannot_write;
+}
+
 bool delivery_is_possible(struct nodes *nodes, uint32_t target, struct relay_plan *plan)
 {
 	size_t kept = 0;
@@ -36,7 +45,7 @@ bool delivery_is_possible(struct nodes *nodes, uint32_t target, struct relay_pla
 		if (is_up(nodes, plan->sources[i]))
 			plan->sources[kept++] = plan->sources[i];
 	plan->n_sources = kept;
-	return kept > 0 && is_up(nodes, target);
+	return kept > 0 && takes_blocks(nodes, target);
 }
 
 static bool is_among(uint32_t peer, const uint32_t *peers, size_t n)
@@ -159,6 +168,7 @@ bool delivery_run(const struct delivery *d, struct err *err)
 		return true;
 	target = nodes_link(d->nodes, d->target, NODE_HOLD);
 	if (!target)
-		return err_set(err, ERR_UNAVAILABLE, "its node is down or is collecting garbage");
+		return err_set(err, ERR_UNAVAILABLE,
+			       "its node is down, collects garbage or cannot write");
 	return copy_from_any(d, &plan, target, err) && pin(d, plan.only_root, target, mem, err);
 }

@@ -20,7 +20,7 @@ struct delivery {
 	size_t n_cut_off;
 };
 
-/* Drops the sources that are not up from `plan`.  True if the target is up and a source is left. */
+/* Drops the sources that are not up from `plan`.  True if the target can take blocks and a source is left. */
 bool delivery_is_possible(struct nodes *nodes, uint32_t target, struct relay_plan *plan);
 
 /* Does nothing if the copy no longer waits, or if its node can connect to a holder and so fetch it. */

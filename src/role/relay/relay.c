@@ -100,6 +100,31 @@ static bool load_targets(struct copy_relay *r, struct arena *mem, struct err *er
 	return true;
 }
 
+/* A copy that has arrived otherwise, or is no longer wanted, is not tried again. */
+static bool clear_ended_failures(struct copy_relay *r, struct arena *mem, struct err *err)
+{
+	struct store *store = r->options.docs.store;
+	const struct job_failures list = jobs_failing(store_jobs(store), mem);
+
+	for (size_t i = 0; i < list.n; i++) {
+		const struct job_failure *f = &list.at[i];
+		const struct job_run run = { .job = JOB_RELAY,
+					     .peer = f->peer,
+					     .subject = slice_str(f->subject) };
+		struct cid_view view;
+		struct cid cid;
+
+		if (strcmp(f->job, JOB_RELAY) != 0)
+			continue;
+		if (!cid_parse(run.subject, &cid, NULL, err) ||
+		    !store_view(store, cid_slice(&cid), mem, &view, err))
+			return false;
+		if (relay_plan(&view, f->peer, mem).n_sources == 0)
+			jobs_clear(store_jobs(store), run);
+	}
+	return true;
+}
+
 static struct slice key_of(uint32_t peer, const struct cid *cid, struct arena *mem)
 {
 	uint8_t *key = arena_alloc(mem, sizeof(peer) + cid->len);
@@ -199,7 +224,8 @@ static bool find_job(struct copy_relay *r, struct arena *mem, struct job **out, 
 {
 	struct target *first = NULL;
 
-	if (now_us(r) >= r->targets_due_us && !load_targets(r, mem, err))
+	if (now_us(r) >= r->targets_due_us &&
+	    (!load_targets(r, mem, err) || !clear_ended_failures(r, mem, err)))
 		return false;
 	for (struct target *t = map_first(&r->targets); t; t = map_next(t))
 		if (!first || t->due_us < first->due_us)
@@ -247,7 +273,7 @@ bool copy_relay_step(struct copy_relay *r, int64_t *due_us, struct err *err)
 	if (!job)
 		return ok;
 	cid_text(&job->delivery.cid, 0, text);
-	/* A copy that is no longer wanted is not tried again. */
+	/* Another server may take over the copy's shard. */
 	run = (struct job_run){ .job = JOB_RELAY,
 				.peer = job->delivery.target,
 				.subject = slice_str(text),
