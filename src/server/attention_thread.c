@@ -48,6 +48,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.peer_up_us = api->peer_up_us,
 		.keep_free_bytes = s->policies.replan.reconcile.keep_free_bytes,
 		.bounds = *bounds,
+		.rf_min = (int32_t)s->config->owner.rf_min,
 		.max_traffic = (int64_t)s->config->owner.max_traffic,
 		.has_own_worker = s->worker != NULL,
 		.needs_backups = s->config->store.kind == STORE_ROCKSDB,

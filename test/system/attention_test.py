@@ -538,6 +538,14 @@ class Owners(Installation):
         self.nodes[2].stop()
         p.cli("peer", "rm", peer_id("node 2"), "--lost")
         until(lambda: "pins_short_of_nodes" in items(p), "a lost node is the operator's matter")
+        p.cli("pin", "update", pin, "--name", "renamed", PINFOLD_KEY=self.key)
+        stays(lambda: "pins_exceed_nodes" not in items(p), "a new name changes nothing")
+
+    def test_a_default_above_the_nodes_is_the_operators_matter(self):
+        p = self.tenant(owner_replicas_min="2", owner_replicas_max="2")
+        p.pin(cid_of("default"), self.key)
+        until(lambda: "pins_short_of_nodes" in items(p), "the operator is told")
+        self.assertNotIn("pins_exceed_nodes", items(p))
 
     def quota_reached(self):
         self.tenant().cli("owner", "set", "acme", "--max-pins", "1")
@@ -747,7 +755,8 @@ class Audiences(Installation):
         p = self.serve()
         self.assertEqual(items(p), {})
         self.pin("one")
-        first = r"Nothing needs attention.\n\nnodes +1 of 1 up\nspace .* free, .*\npins +1 pinned; .*\ncopies +1 pinned, 0 m"
+        first = r"Nothing needs attention.\n\nnodes +1 of 1 up\nspace .* free, .*\n"
+        first += r"pins +1 pinned; .*\ncopies +1 pinned, 0 m"
         until(lambda: re.match(first, p.cli("status", "--check").stdout), "the figures follow the items")
         codes = {code for code, _ in metric(p)}
         self.assertEqual(codes, SCENARIOS)

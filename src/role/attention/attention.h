@@ -27,6 +27,7 @@ struct attention_options { /* what they point to outlives the list */
 	int64_t peer_up_us;
 	uint64_t keep_free_bytes;
 	struct owner_bounds bounds; /* of owners that have none of their own */
+	int32_t rf_min;             /* likewise */
 	bool needs_backups;         /* the store is embedded and on disk */
 	bool has_own_worker;
 	bool gateway_serves_stored;

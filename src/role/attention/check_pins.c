@@ -1,4 +1,5 @@
 /* The checks that find pins at risk.  Each reads only CIDs that an index or a down node points to. */
+#include "model/revision.h"
 #include "model/unfinished.h"
 #include "role/attention/check.h"
 #include "service/keys.h"
@@ -228,9 +229,41 @@ bool check_unavailable(struct check_step *step, struct err *err)
 
 /* ---- too few nodes ---- */
 
-/* Whether a tenant has asked for what the nodes could never give.  One that was lost since then still counts. */
-static bool asks_too_much(const struct check_step *step, const struct request *r)
+/* The defaults are the operator's choice.  If they cannot be read, the pin stays the operator's matter. */
+static bool exceeds_defaults(struct check_step *step, const struct request *r)
 {
+	const struct owner_row key = { .owner = r->create->owner }, *owner;
+	const struct fact *asked = r->revision;
+	struct err err;
+	const void *found;
+
+	step->reads++;
+	if (!store_row(step->docs.store, TABLE_OWNERS, &key, step->mem, &found, &err))
+		return false;
+	owner = found ? found : &key;
+	if (asked->rf_min > (owner->rf_min ? owner->rf_min : step->options->rf_min))
+		return true;
+	return !slice_list_eq(asked->zones, owner->zones) ||
+	       !slice_list_eq(asked->peer_tags, owner->peer_tags);
+}
+
+static uint64_t placement_set_at(const struct fact *revision)
+{
+	static const enum pin_setting_bit settings[] = { SETTING_REPLICAS, SETTING_ZONES,
+							 SETTING_PEER_TAGS };
+	uint64_t at = 0;
+
+	for (size_t i = 0; i < ARRAY_LEN(settings); i++)
+		if (revision_set_at(revision, settings[i]) > at)
+			at = revision_set_at(revision, settings[i]);
+	return at;
+}
+
+/* Whether a tenant has asked for what the nodes could never give.  A node that an operator has changed or removed
+ * since then may have been suitable. */
+static bool asks_too_much(struct check_step *step, const struct request *r)
+{
+	const uint64_t asked_at = placement_set_at(r->revision);
 	int32_t suitable = 0;
 
 	for (size_t i = 0; i < step->nodes.n; i++) {
@@ -238,12 +271,13 @@ static bool asks_too_much(const struct check_step *step, const struct request *r
 		const struct peer_zone where = { .peer_no = node->peer_no,
 						 .zone = node->zone,
 						 .tags = node->tags };
-		const bool was_member =
-			node->wish != PEER_FORGOTTEN || node->wish_version > r->revision->rev;
 
-		suitable += was_member && request_allows(r, &where);
+		suitable += node->wish_version > asked_at ||
+			    (node->wish != PEER_FORGOTTEN && request_allows(r, &where));
 	}
-	return suitable < r->revision->rf_min && !slice_eq_str(r->create->owner, KEYS_ADMIN);
+	if (suitable >= r->revision->rf_min || slice_eq_str(r->create->owner, KEYS_ADMIN))
+		return false;
+	return exceeds_defaults(step, r);
 }
 
 /* A pin without any copy is lost, failed or still queued. */
