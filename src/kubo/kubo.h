@@ -69,7 +69,7 @@ enum kubo_kind {
 	KUBO_FILES_CP, /* cid, name: makes an MFS entry with that path, and its parents; offline */
 	KUBO_FILES_RM, /* name: removes the MFS entry or directory with that path, if it exists */
 	KUBO_DAG_FIND, /* cid, to_cid: whether a local block of that DAG links to the other CID: done.found */
-	KUBO_SELF_TEST, /* test, nonce, the cid and name of its pin, and the node's peer id as addr: see self_test.h */
+	KUBO_SELF_TEST, /* test, nonce, the cid and name of its pin, and the node's peer id as addr: see self_tests.h */
 	KUBO_N_KINDS
 };
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/percent.h"
-#include "kubo/self_test.h"
+#include "kubo/self_tests.h"
 #include "model/root_block.h"
 
 static void curlu_free(CURLU *url)

@@ -8,7 +8,7 @@
 #include "base/alloc.h"
 #include "http_client/transport.h"
 #include "kubo/classify.h"
-#include "kubo/self_test.h"
+#include "kubo/self_tests.h"
 
 #define MAX_RUNNING_DEFAULT 32
 #define ANSWER_MAX_BYTES    ((uint64_t)1 << 20) /* of what is no stream */

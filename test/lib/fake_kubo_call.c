@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "kubo/self_test.h"
+#include "kubo/self_tests.h"
 #include "lib/fake_kubo_world.h"
 
 static int64_t after(int64_t time_us, int64_t wait_us)

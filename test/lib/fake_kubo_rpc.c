@@ -693,7 +693,7 @@ void fake_rpc_serve(struct fake_rpc *rpc, struct slice head, struct fake_answer 
 		answer_page(out, 500,
 			    "block was not found locally (offline)"); /* see kubo/probes.c */
 	} else if (strstr(answer->target, "?timeout=5s&")) {
-		/* See kubo/self_test.c.  The faults here stand for those of content, such as a missing provider. */
+		/* See kubo/self_tests.c.  The faults here stand for those of content, such as a missing provider. */
 		answer_json(out, "{}\n");
 	} else if (!faulty(rpc, answer->target)) {
 		run_command(rpc, answer, out);

@@ -1,12 +1,12 @@
 /*
  * faults.h -- finds out whether a node is to blame for an error that Pinfold does not recognise.
  *
- * Such an error only prompts the test of its command (kubo/self_test.h), so no tenant's input can mark a node.  A test
+ * Such an error only prompts the test of its command (kubo/self_tests.h), so no tenant's input can mark a node.  A test
  * that has failed is repeated until it passes.  Internal to role/worker/.
  */
 #pragma once
 
-#include "kubo/self_test.h"
+#include "kubo/self_tests.h"
 #include "model/cid.h"
 
 struct node;

@@ -47,7 +47,7 @@
 #include "base/rand.h"
 #include "bus/bus.h"
 #include "kubo/kubo.h"
-#include "kubo/self_test.h"
+#include "kubo/self_tests.h"
 #include "model/origin_filter.h"
 #include "reconcile/reconcile.h"
 #include "role/coordinator/cluster.h"

@@ -1,4 +1,4 @@
-#include "kubo/self_test.h"
+#include "kubo/self_tests.h"
 
 #include <assert.h>
 #include <inttypes.h>

@@ -1,5 +1,5 @@
 /*
- * self_test.h -- a call of each Kubo command that takes a tenant's input, with Pinfold's own input.  Pure.
+ * self_tests.h -- a call of each Kubo command that takes a tenant's input, with Pinfold's own input.  Pure.
  *
  * Kubo reports a fault of its node as it does a bad request.  If the same command also fails in its test, the node is at
  * fault.  No test uses the network.  A test that writes stores one small block, which the next collection removes.
