@@ -23,6 +23,7 @@ class Foreign(Story):
         self.pinfold = Pinfold(self.dir / self._testMethodName, [self.one.url, self.two.url]).start()
         self.addCleanup(lambda: end_process(self.pinfold.process))
         until(lambda: [q["up"] for q in self.pinfold.peers()] == [True, True], "both nodes are up")
+        [self.second] = [q["number"] for q in self.pinfold.peers() if q["id"] == TWO]
 
     def test_every_pin_of_a_node_that_nobody_asked_for_is_listed(self):
         p = self.pinfold
@@ -42,7 +43,7 @@ class Foreign(Story):
         self.assertEqual(len(out), 1 + len(want))
         self.assertEqual(out[0].split(), ["CID", "PEER", "TYPE", "NAME"])
         out = p.cli("drift", "--foreign", "--peer", TWO, "--json").stdout
-        self.assertEqual(json.loads(out), {"peer": TWO, "cid": self.direct, "type": "recursive"})
+        self.assertEqual(json.loads(out), {"peer": TWO, "peer_number": self.second, "cid": self.direct, "type": "recursive"})
         ask(self.two.port, "POST", f"/api/v0/pin/rm?arg={self.direct}")
         out = p.cli("drift", "--foreign", "--peer", TWO)
         self.assertEqual((out.stdout, out.stderr), ("", "no foreign pins\n"))
@@ -68,7 +69,7 @@ class Foreign(Story):
     def test_a_pin_whose_name_is_no_cid_is_told_as_the_node_tells_it(self):
         self.two.order("pin", arg="no-cid-of-ours")
         lines = self.pinfold.ask("GET", FOREIGN + f"?peer={TWO}").lines
-        self.assertEqual(lines, [{"peer": TWO, "cid": "no-cid-of-ours", "type": "recursive", "name": "foreign"}])
+        self.assertEqual(lines, [{"peer": TWO, "peer_number": self.second, "cid": "no-cid-of-ours", "type": "recursive", "name": "foreign"}])
 
     def test_who_asks_wrongly_is_told(self):
         p = self.pinfold

@@ -242,9 +242,14 @@ class Sizes(Following):
 
     def test_a_new_version_prefers_the_node_of_the_last(self):
         self.start()
-        self.await_pins(self.p, self.publish(self.name), key=self.key)
-        [pin] = self.p.ask("GET", "/v1/pins", key=self.key).json["pins"]
-        self.assertEqual(self.p.ask("GET", f"/v1/pins/{pin['id']}", key=self.key).json["allocations"], [self.node.id])
+        [other] = (kubos := servers.Kubos(self.dir / "other", 1)).nodes
+        self.addCleanup(kubos.stop)
+        worker = Worker(self.dir / "worker", [self.p.url], self.p.owner_key("ops", "worker"), [other.url]).start()
+        self.addCleanup(worker.stop)
+        until(lambda: [peer["up"] for peer in self.p.peers()] == [True, True], "both nodes are up")
+        for _ in range(5):
+            self.await_pins(self.p, version := self.publish(self.name), key=self.key)
+            self.assertTrue(self.node.pinned(version))
 
     def test_a_version_above_max_size_is_skipped_and_announced_once(self):
         first = self.start("--max-size", "1KiB")

@@ -10,6 +10,7 @@ QUIET = {"store_read_only", "trace_spans_total",  # tracing_test.py feeds the la
          "cluster_unpins_held_back", "bus_consumer_lag", "store_timeouts_total", "store_unavailable_total",
          "store_connections_active", "store_connection_errors_total"}  # and cql_, which cluster_test.py feeds
 QUIET |= {"cluster_servers", "nats_configured", "nats_up", "nats_dead_letters"}  # prometheus_test.py, and see below
+QUIET |= {"cluster_pin_count_stale"}  # only until the first sweep after a start
 # Fed, but not by this run.
 LABELS = {'kind="store"', 'kind="nats"', 'kind="other"', 'source="reconciler",op="pin"', 'code="3xx"', 'code="5xx"', 'reason="limit"', 'reason="tls"', 'reason="deadline"', 'reason="surplus"',
           'status="error"', 'status="timeout"', 'status="unavailable"', 'operation="drop"',

@@ -121,6 +121,8 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 			    "{\"Bytes\":3}\n{\"Message\":\"late\",\"Type\":\"error\"}\n");
 	else if (is(req, "add") && !has(req, "refuse"))
 		http_response_consume(res, &consumer, open_stream(k, req, res));
+	else if (has(req, "timeout=5s")) /* a self-test */
+		buf_add_str(&res->body, "{}\n");
 	else if (is(req, "dag/export") && has(req, "proxy"))
 		res->status = 502;
 	else if (is(req, "dag/export"))
