@@ -16,7 +16,8 @@ struct tally { /* of one owner in one month */
 	struct traffic_batch open;   /* is being counted */
 	struct traffic_batch closed; /* is being written, and no longer changes */
 	int64_t unwritten;           /* the bytes of both */
-	int64_t stored;              /* the most that the store is known to have */
+	int64_t stored;              /* what the store was last known to have */
+	int64_t stored_batches;      /* of that record */
 
 	int64_t cap;
 	bool cap_is_known;
@@ -98,17 +99,16 @@ static int64_t total_of(const struct traffic_days *days)
 /* A slow read must not undo what a later write has shown. */
 static void note_stored(struct tally *t, const struct traffic_record *record)
 {
-	const int64_t stored = total_of(&record->days);
-
-	if (stored > t->stored)
-		t->stored = stored;
+	if (record->batches < t->stored_batches)
+		return;
+	t->stored = total_of(&record->days);
+	t->stored_batches = record->batches;
 }
 
-void traffic_meter_count(struct traffic_meter *m, struct slice owner, enum traffic_kind kind,
-			 size_t bytes)
+static void add(struct traffic_meter *m, struct slice owner, enum traffic_kind kind, int64_t day,
+		int64_t bytes)
 {
-	const int64_t today = today_of(m);
-	const struct month month = month_of(today);
+	const struct month month = month_of(day);
 	struct tally *t;
 
 	if (owner.len == 0 || bytes == 0)
@@ -117,9 +117,24 @@ void traffic_meter_count(struct traffic_meter *m, struct slice owner, enum traff
 	t = tally_of(m, owner, month);
 	if (t->open.id == 0)
 		t->open.id = (int64_t)(rand_u64(&m->rand) >> 2) + 1;
-	traffic_days_add(&t->open.days, kind, today - month.first, (int64_t)bytes);
-	t->unwritten += (int64_t)bytes;
+	traffic_days_add(&t->open.days, kind, day - month.first, bytes);
+	t->unwritten += bytes;
 	pthread_mutex_unlock(&m->lock);
+}
+
+int64_t traffic_meter_count(struct traffic_meter *m, struct slice owner, enum traffic_kind kind,
+			    size_t bytes)
+{
+	const int64_t today = today_of(m);
+
+	add(m, owner, kind, today, (int64_t)bytes);
+	return today;
+}
+
+void traffic_meter_take_back(struct traffic_meter *m, struct slice owner, enum traffic_kind kind,
+			     int64_t day, uint64_t bytes)
+{
+	add(m, owner, kind, day, -(int64_t)bytes);
 }
 
 /* The batches are copied first: one that is written meanwhile is then known by its id. */
@@ -259,7 +274,7 @@ bool traffic_meter_flush(struct traffic_meter *m, struct err *err)
 			failures += why.code != ERR_CORRUPT;
 		}
 		next = map_next(t);
-		if (t->unwritten == 0 && t->fresh_until <= idle_since)
+		if (t->open.id == 0 && t->closed.id == 0 && t->fresh_until <= idle_since)
 			map_remove(&m->tallies, t);
 	}
 	pthread_mutex_unlock(&m->lock);

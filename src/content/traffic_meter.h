@@ -17,9 +17,13 @@ struct traffic_meter;
 struct traffic_meter *traffic_meter_new(struct documents docs, int64_t default_cap);
 void traffic_meter_free(struct traffic_meter *m); /* NULL is fine; it does not flush */
 
-/* Counts bytes for today.  Those of an empty owner are ignored. */
-void traffic_meter_count(struct traffic_meter *m, struct slice owner, enum traffic_kind kind,
-			 size_t bytes);
+/* Counts bytes for today, and returns that day.  Those of an empty owner are ignored. */
+int64_t traffic_meter_count(struct traffic_meter *m, struct slice owner, enum traffic_kind kind,
+			    size_t bytes);
+
+/* Takes back bytes that were counted on a day and never sent. */
+void traffic_meter_take_back(struct traffic_meter *m, struct slice owner, enum traffic_kind kind,
+			     int64_t day, uint64_t bytes);
 
 /* Whether the owner has no cap, or has used less this month.  It may read the store, and goes by what
  * it last knew if that fails. */

@@ -147,6 +147,20 @@ static void requests_and_idle_flushes_do_not_use_the_store(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
+static void bytes_that_were_stored_can_be_taken_back(void **state)
+{
+	struct fixture *f = *state;
+	const int64_t day = traffic_meter_count(f->meters[0], ADA, TRAFFIC_GATEWAY, 1000);
+
+	assert_true(traffic_meter_set_cap(f->meters[0], ADA, 500, &f->err));
+	assert_true(traffic_meter_flush(f->meters[0], &f->err));
+	assert_false(traffic_meter_under_cap(f->meters[0], ADA));
+	traffic_meter_take_back(f->meters[0], ADA, TRAFFIC_GATEWAY, day, 900);
+	assert_true(traffic_meter_flush(f->meters[0], &f->err));
+	assert_true(traffic_meter_under_cap(f->meters[0], ADA));
+	assert_int_equal(stored(f, this_month(f)), 100);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -154,6 +168,8 @@ int main(void)
 		TEST(an_outage_across_the_end_of_a_month_keeps_both_months),
 		TEST(a_cap_counts_all_servers_and_starts_again_each_month),
 		TEST(requests_and_idle_flushes_do_not_use_the_store),
+		cmocka_unit_test_setup_teardown(bytes_that_were_stored_can_be_taken_back, start,
+						stop),
 	};
 
 	return cmocka_run_group_tests_name("content/traffic_meter", tests, NULL, NULL);

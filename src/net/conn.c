@@ -44,6 +44,7 @@ static void on_closed(uv_handle_t *handle)
 	tls_free(c->tls);
 	http1_free(&c->h1);
 	http2_free(c->http2);
+	receipts_end(&c->receipts);
 	buf_free(&c->tail);
 	xfree(c);
 }
@@ -74,6 +75,7 @@ void conn_close(struct conn *c)
 		return;
 	if (c->ends_by_close)
 		reset(c);
+	receipts_measure(c);
 	conn_move(c, CONN_CLOSED);
 	deadline_clear(&c->write_due);
 	if (c->x)
@@ -147,6 +149,8 @@ void conn_detach(struct conn *c)
 	struct exchange *x = c->x;
 
 	c->x = NULL;
+	if (x->sent > 0)
+		receipts_add(c, receipt_ref(x->receipt), x->sent);
 	conn_release(c, x);
 }
 

@@ -35,6 +35,7 @@ struct conn {
 	uint64_t given;      /* bytes for the client, so far */
 	uint64_t taken_then; /* how many of them it had when write_due was set */
 	bool body_came;      /* anything of a body since `due` was set for it */
+	struct receipts receipts;
 	struct exchange *x;
 	struct tls *tls; /* NULL: plain */
 	struct buf tail; /* received, not yet parsed: from tail_at on */

@@ -109,6 +109,7 @@ void conn_send_raw(struct conn *c, const struct slice *parts, unsigned n)
 		bufs[i] = uv_buf_init((char *)(uintptr_t)parts[i].ptr, (unsigned)parts[i].len);
 		total += parts[i].len;
 	}
+	c->given += total;
 	if (conn_unsent(c) == 0) {
 		int e = uv_try_write((uv_stream_t *)&c->tcp, bufs, n);
 
@@ -118,7 +119,6 @@ void conn_send_raw(struct conn *c, const struct slice *parts, unsigned n)
 		}
 		sent = e > 0 ? (size_t)e : 0;
 	}
-	c->given += total;
 	loop_count(c->loop, COUNT_BYTES_OUT, total);
 	if (sent == total)
 		return;

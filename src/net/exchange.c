@@ -29,6 +29,7 @@ static void unref(struct exchange *x)
 	if (atomic_fetch_sub_explicit(&x->refs, 1, memory_order_acq_rel) > 1)
 		return;
 	pthread_mutex_destroy(&x->lock);
+	receipt_unref(x->receipt);
 	http_response_clear(&x->res);
 	if (x->instead)
 		http_response_clear(x->instead);

@@ -20,6 +20,7 @@
 
 #include "net/http_server.h"
 #include "net/mailbox.h"
+#include "net/receipt.h"
 
 struct conn;
 struct http2_stream;
@@ -106,6 +107,8 @@ struct exchange {
 	struct buf piece, chunk;
 	bool chunk_last;
 	uint64_t made; /* bytes of a sized stream so far */
+	struct http_receipt
+		*receipt; /* may be NULL; it no longer changes once `sent` is positive */
 
 	/* The loop's alone. */
 	struct conn *conn;          /* NULL: it is gone */

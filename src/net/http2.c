@@ -94,12 +94,15 @@ void http2_detach(struct http2_stream *s)
 	(void)exchange_cancel(x); /* a handler that has not started need not run */
 	s->x = NULL;
 	x->http2 = NULL;
+	if (x->sent > 0)
+		s->receipt = receipt_ref(x->receipt);
 	conn_release(s->session->conn, x);
 }
 
 static void free_stream(struct http2_stream *s)
 {
 	LIST_REMOVE(s, link);
+	receipts_add(s->session->conn, s->receipt, s->framed);
 	http2_discard(s);
 	buf_free(&s->trailers);
 	xfree(s);

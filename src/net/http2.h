@@ -36,6 +36,8 @@ struct http2_stream {
 
 	struct buf out; /* reply bytes from out_at on wait for the client's window */
 	size_t out_at;
+	uint64_t framed;              /* reply bytes that have left `out` for the connection */
+	struct http_receipt *receipt; /* of its exchange, once that has ended; may be NULL */
 	struct buf trailers;
 	bool out_ends;
 

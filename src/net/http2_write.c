@@ -95,6 +95,7 @@ static ssize_t read_reply(nghttp2_session *ng UNUSED, int32_t id UNUSED, uint8_t
 	if (n > 0)
 		memcpy(to, s->out.ptr + s->out_at, n);
 	s->out_at += n;
+	s->framed += n;
 	if (unsent(s) > 0) {
 		restart_write_timeout(s);
 		return (ssize_t)n;

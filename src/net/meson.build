@@ -22,7 +22,7 @@ net_needs = [base, http1, threads, dependency('libuv'), dependency('openssl'), d
 net = declare_dependency(
   link_with: static_library('net',
     'conn.c', 'conn_write.c', 'deadline.c', 'exchange.c', 'http2.c', 'http2_write.c', 'http_server.c', 'mailbox.c',
-    'peer_table.c', 'readiness.c', 'tls.c',
+    'peer_table.c', 'readiness.c', 'receipt.c', 'socket_stats.c', 'tls.c',
     include_directories: inc,
     dependencies: net_needs),
   include_directories: inc,

@@ -43,7 +43,6 @@ void traffic_days_add(struct traffic_days *days, enum traffic_kind kind, int64_t
 	int64_t *count;
 
 	assert(day >= 0 && day < TRAFFIC_DAYS);
-	assert(bytes >= 0);
 	count = &days->bytes[kind][day];
 	*count = bytes < TRAFFIC_DAY_MAX - *count ? *count + bytes : TRAFFIC_DAY_MAX;
 }
@@ -72,8 +71,11 @@ enum traffic_merge traffic_record_merge(struct traffic_record *record, struct tr
 	batch->tried_at = record->batches;
 	record->recent[record->batches++ % TRAFFIC_RECENT] = batch->id;
 	for (enum traffic_kind kind = 0; kind < TRAFFIC_KINDS; kind++)
-		for (int64_t day = 0; day < TRAFFIC_DAYS; day++)
+		for (int64_t day = 0; day < TRAFFIC_DAYS; day++) {
 			traffic_days_add(&record->days, kind, day, batch->days.bytes[kind][day]);
+			if (record->days.bytes[kind][day] < 0)
+				record->days.bytes[kind][day] = 0;
+		}
 	return TRAFFIC_ADDED;
 }
 

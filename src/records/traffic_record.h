@@ -28,7 +28,8 @@ struct traffic_days {
 	int64_t bytes[TRAFFIC_KINDS][TRAFFIC_DAYS];
 };
 
-/* Counts bytes on a day of the month, from 0.  The count stops at TRAFFIC_DAY_MAX. */
+/* Counts bytes on a day of the month, from 0.  The count stops at TRAFFIC_DAY_MAX.  In a batch, negative
+ * bytes take back what this or an earlier batch has counted. */
 void traffic_days_add(struct traffic_days *days, enum traffic_kind kind, int64_t day,
 		      int64_t bytes);
 

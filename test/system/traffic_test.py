@@ -1,10 +1,13 @@
 #!/usr/bin/env python3
 """Traffic is metered by owner and day, and capped on the gateway, with real Kubo nodes."""
 
+import contextlib
 import datetime
 import http.client
 import json
 import os
+import socket
+import struct
 import time
 
 import servers
@@ -72,6 +75,29 @@ class Metering(Gateway):
             self.p.cli("usage", "traffic", *args, code=1, PINFOLD_KEY=other)
         self.p.cli("owner", "set", ada, "--max-traffic", "0", code=1, PINFOLD_KEY=key)
 
+    def test_bytes_that_a_client_leaves_behind_are_taken_back(self):
+        def frame(kind, flags, stream, body=b""):
+            return len(body).to_bytes(3, "big") + struct.pack(">BBI", kind, flags, stream) + body
+
+        def http1(path):
+            return f"GET {path} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n".encode()
+
+        def http2(path):
+            windows = frame(4, 0, 0, struct.pack(">HI", 4, 1 << 30)) + frame(8, 0, 0, struct.pack(">I", 1 << 30))
+            head = b"\x82\x86\x01\x09127.0.0.1\x04" + bytes([len(path)]) + path.encode()
+            return b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + windows + frame(1, 5, 1, head)
+
+        for size in (400_000, 8_000_000):  # the socket takes all of the first
+            for request in (http1, http2):
+                [owner] = self.owners(1)
+                path = f"/ipfs/{self.upload(owner, os.urandom(size))['cid']}"
+                with socket.socket() as client:
+                    client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+                    client.connect(("127.0.0.1", self.gateway))
+                    client.sendall(request(path))
+                    until(lambda o=owner: self.served(o)[0] >= 400_000, "the reply waits for the client")
+                until(lambda o=owner: self.served(o)[0] < 100_000, f"{request.__name__} takes {size} bytes back")
+
     def test_the_oldest_public_pin_under_its_cap_pays(self):
         hidden, banned, direct, first, second = owners = self.owners(5)
         pin = self.upload(hidden, data := os.urandom(1000), "--gateway=off", "--chunker=size-500")
@@ -119,6 +145,12 @@ class Metering(Gateway):
         self.assertEqual(len(self.ask(f"/ipfs/{cid}").body), 24 << 20)
         self.assertEqual(sum(self.served(ada, bob)), 24 << 20)
         self.assertRaises((http.client.IncompleteRead, ConnectionResetError), self.ask, f"/ipfs/{cid}")
+
+        def is_refused():  # the cut has discarded bytes, which bob may still use
+            with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
+                return self.ask(f"/ipfs/{cid}").status == 429
+
+        until(is_refused, "bob is at its cap")
         self.assertEqual([n >> 21 for n in self.served(ada, bob)], [2, 12])
 
 

@@ -1,5 +1,8 @@
 #include "role/api/relay.h"
 
+#include "base/alloc.h"
+#include "net/receipt.h"
+
 static int64_t now_us(const struct relay *r)
 {
 	return clock_mono_us(r->api->options.clock);
@@ -15,12 +18,50 @@ static void release(void *arg)
 	slots_release(r->wait.slots, &r->wait.slot);
 }
 
-void relay_count(const struct relay *relay, size_t bytes)
+/* Bytes count at once, so that a cap can cut a reply.  Those that never leave the machine are taken back. */
+struct relay_charge {
+	struct http_receipt receipt;
+	struct traffic_meter *meter;
+	enum traffic_kind kind;
+	uint64_t counted;
+
+	/* The last of those bytes that share a payer and a day. */
+	uint64_t last_bytes;
+	int64_t day;
+	char payer[OWNER_MAX + 1];
+};
+
+static void end_charge(struct http_receipt *receipt, uint64_t sent)
+{
+	struct relay_charge *c = CONTAINER_OF(receipt, struct relay_charge, receipt);
+	const uint64_t unsent = c->counted > sent ? c->counted - sent : 0;
+
+	traffic_meter_take_back(c->meter, slice_str(c->payer), c->kind, c->day,
+				unsent < c->last_bytes ? unsent : c->last_bytes);
+	xfree(c);
+}
+
+void relay_count(struct relay *relay, size_t bytes)
 {
 	const struct api_options *o = &relay->api->options;
+	const int64_t day = traffic_meter_count(o->traffic, relay->payer, relay->traffic, bytes);
+	struct relay_charge *c = relay->charge;
 
 	metrics_add(o->metrics, METRIC_CONTENT_BYTES, relay->via, 0, bytes);
-	traffic_meter_count(o->traffic, relay->payer, relay->traffic, bytes);
+	if (!c) {
+		c = relay->charge = xmalloc(sizeof(*c));
+		*c = (struct relay_charge){ .receipt.end = end_charge,
+					    .meter = o->traffic,
+					    .kind = relay->traffic };
+		http_response_receipt(relay->res, &c->receipt);
+	}
+	if (day != c->day || !slice_eq_str(relay->payer, c->payer)) {
+		(void)snprintf(c->payer, sizeof(c->payer), "%.*s", SLICE_FMT(relay->payer));
+		c->day = day;
+		c->last_bytes = 0;
+	}
+	c->counted += bytes;
+	c->last_bytes += bytes;
 }
 
 static bool next(void *arg, struct buf *out, enum http_next *then, struct err *err)

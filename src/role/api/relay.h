@@ -31,6 +31,7 @@ struct relay { /* in the arena of the request */
 
 	/* Private, and zeroed at first. */
 	struct slot_wait wait;
+	struct relay_charge *charge;
 	bool streams;
 };
 
@@ -41,7 +42,7 @@ void relay_run(struct relay *relay, struct slice owner);
 void relay_stream(struct relay *relay, const uint64_t *length);
 
 /* Counts bytes of the body.  The relay itself does that for what read() returns. */
-void relay_count(const struct relay *relay, size_t bytes);
+void relay_count(struct relay *relay, size_t bytes);
 
 /* Sets the gauges of running transfers. */
 void relay_count_active(struct api *api);

@@ -1,0 +1,19 @@
+#include "net/socket_stats.h"
+
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <stddef.h>
+#include <sys/socket.h>
+
+bool socket_bytes_sent(int fd, uint64_t *out)
+{
+	struct tcp_info info = { 0 };
+	socklen_t len = sizeof(info);
+
+	if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) != 0)
+		return false;
+	if (len <= offsetof(struct tcp_info, tcpi_bytes_retrans) || info.tcpi_segs_in == 0)
+		return false; /* before Linux 4.19, or in a sandbox that does not count */
+	*out = info.tcpi_bytes_sent - info.tcpi_bytes_retrans;
+	return true;
+}
