@@ -1,11 +1,12 @@
 /* The changes to accounts and to the seller that users ask for; see codec.h. */
 #include "auth/ethereum.h"
 #include "billing/codec.h"
+#include "billing/email_address.h"
 #include "model/excerpt.h"
 
-#define EMAIL_MAX 254
-#define TEXT_MAX  500
+#define TEXT_MAX 500
 /* What an owner enters must not make a provider refuse its invoices. */
+#define OWN_NAME_MAX    150
 #define OWN_TAX_ID_MAX  40
 #define OWN_ADDRESS_MAX 200
 
@@ -62,15 +63,6 @@ static bool patch(const struct field *table, const json_t *changes, struct arena
 	return true;
 }
 
-static bool is_email(struct slice text)
-{
-	for (size_t i = 0; i < text.len; i++)
-		if (text.ptr[i] <= ' ')
-			return false;
-	return text.len <= EMAIL_MAX && slice_count(text, '@') == 1 &&
-	       !slice_starts_with(text, "@") && !slice_ends_with(text, "@");
-}
-
 static bool check_tax_rate(const char *text, struct err *err)
 {
 	__int128 rate;
@@ -95,9 +87,9 @@ bool account_patch(struct account *account, const json_t *changes, struct arena 
 	json_object_del(rest, "exempt");
 	if (!patch(account_fields, rest, mem, &a, err))
 		return false;
-	if (*a.email && !is_email(slice_str(a.email)))
-		return err_set(err, ERR_INVALID,
-			       "email must be an address such as billing@example.org");
+	if (json_object_get(rest, "email") && *a.email &&
+	    !email_address_parse(a.email, mem, &a.email, err))
+		return false;
 	if (*a.payer && !eth_address_parse(slice_str(a.payer), &address))
 		return err_set(err, ERR_INVALID, "payer must be an address: 0x and 40 hex digits");
 	if (json_object_get(rest, "stripe_customer") && strpbrk(a.stripe_customer, " \n/"))
@@ -115,25 +107,27 @@ bool account_patch(struct account *account, const json_t *changes, struct arena 
 
 static bool check_contact(const json_t *changes, struct err *err)
 {
-	static const char *const own[] = { "address", "tax_id", "email", "email_code" };
+	static const char *const own[] = { "name", "address", "tax_id", "email", "email_code" };
 	const struct slice tax_id = json_slice(json_object_get(changes, "tax_id"));
-	const json_t *email = json_object_get(changes, "email");
+	const struct slice name = json_slice(json_object_get(changes, "name"));
 	size_t known = 0;
 
 	for (size_t i = 0; i < ARRAY_LEN(own); i++)
 		known += json_is_string(json_object_get(changes, own[i]));
 	if (!json_is_object(changes) || known != json_object_size(changes))
-		return err_set(
-			err, ERR_INVALID,
-			"only address, tax_id, email and email_code can be set here, as texts");
+		return err_set(err, ERR_INVALID,
+			       "only name, address, tax_id, email and email_code can be set here, "
+			       "as texts");
 	if (tax_id.len > OWN_TAX_ID_MAX || slice_count(tax_id, '\n') > 0)
 		return err_set(err, ERR_INVALID, "tax_id must be one line of at most %d bytes",
 			       OWN_TAX_ID_MAX);
 	if (json_string_length(json_object_get(changes, "address")) > OWN_ADDRESS_MAX)
 		return err_set(err, ERR_INVALID, "address is longer than %d bytes",
 			       OWN_ADDRESS_MAX);
-	return !email || is_email(json_slice(email)) ||
-	       err_set(err, ERR_INVALID, "email must be an address such as billing@example.org");
+	if (name.len > OWN_NAME_MAX || slice_count(name, '\n') > 0)
+		return err_set(err, ERR_INVALID, "name must be one line of at most %d bytes",
+			       OWN_NAME_MAX);
+	return true;
 }
 
 static bool request_confirmation(struct confirmation *c, const char *email,
@@ -164,6 +158,8 @@ bool account_patch_contact(struct account *account, const struct contact_change 
 	if (!check_contact(change->changes, err) || !patch(account_fields, rest, mem, &a, err))
 		return false;
 	entered = a.email;
+	if (json_object_get(rest, "email") && !email_address_parse(a.email, mem, &entered, err))
+		return false;
 	a.email = account->email;
 	if (code && !(*a.confirmation.code && slice_eq_str(json_slice(code), a.confirmation.code)))
 		return err_set(err, ERR_INVALID,
