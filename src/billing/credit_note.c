@@ -43,6 +43,15 @@ static __int128 tax_in(__int128 amount, struct left left, int64_t decimals)
 	return units * unit;
 }
 
+__int128 credit_note_tax(const struct invoice *like, __int128 amount)
+{
+	const int sign = like->total < 0 ? -1 : 1;
+	const struct left left = { .net = sign * like->net, .tax = sign * like->tax };
+
+	return amount > 0 && left.net > 0 && left.tax > 0 ? tax_in(amount, left, like->decimals)
+							  : 0;
+}
+
 bool credit_note_make(const struct ledger *l, const struct invoice *inv,
 		      const struct credit_request *r, struct arena *mem, struct invoice *out,
 		      struct err *err)

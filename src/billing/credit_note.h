@@ -19,6 +19,9 @@ struct credit_request {
 /* How much of an invoice's total no credit note of its month has taken yet. */
 __int128 credit_note_room(const struct ledger *ledger, const struct invoice *invoice);
 
+/* The tax within a positive amount, at the share that an invoice or credit note has. */
+__int128 credit_note_tax(const struct invoice *like, __int128 amount);
+
 /* The next credit note for a settled invoice, without its id.  ERR_INVALID says why there is none. */
 bool credit_note_make(const struct ledger *ledger, const struct invoice *invoice,
 		      const struct credit_request *request, struct arena *mem, struct invoice *out,

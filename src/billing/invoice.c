@@ -206,7 +206,7 @@ static enum provider_verb watch_if_recent(const struct invoice *inv, int64_t now
 /* Whether a closed invoice can still get a refund or a credit note at its provider. */
 static bool can_change_at_provider(const struct invoice *inv)
 {
-	if (inv->request.state == REQUEST_VOID || inv->standing.status == INVOICE_REFUNDED)
+	if (inv->request.state == REQUEST_VOID)
 		return false;
 	return inv->standing.noted_at > 0 || invoice_paid(inv, true) > 0;
 }
@@ -233,12 +233,13 @@ enum provider_verb invoice_verb(const struct invoice *inv, int64_t now_us)
 static void observe_error(struct invoice *inv, const struct provider_report *report, int64_t now_us,
 			  struct arena *mem)
 {
+	const bool is_open =
+		!invoice_closed_at_provider(inv) || inv->standing.status == INVOICE_ISSUED;
 	struct payment_request *r = &inv->request;
 
 	if (report->request.permanent && !r->permanent)
 		invoice_record(inv, "error", now_us, mem);
-	if (report->verb != VERB_WATCH &&
-	    (!invoice_closed_at_provider(inv) || inv->standing.status == INVOICE_ISSUED))
+	if (report->verb != VERB_WATCH && !report->was_read && is_open)
 		r->state = REQUEST_UNKNOWN;
 	r->error = report->request.error;
 	r->permanent |= report->request.permanent;
@@ -359,31 +360,29 @@ static void observe_money(struct invoice *inv, const struct provider_report *rep
 		payment.amount = owed;
 		invoice_add_payment(inv, payment, mem);
 	}
-	if (report->refunded > inv->refunded) {
+	/* A refund can fail after it has succeeded.  Its credit note then becomes the owner's credit. */
+	if (report->refunded > inv->refunded ||
+	    (report->verb == VERB_WATCH && report->refunded < inv->refunded)) {
 		invoice_record(inv, "refund", now_us, mem);
 		inv->history[inv->n_history - 1].amount = report->refunded - inv->refunded;
 		inv->refunded = report->refunded;
 	}
 }
 
-void invoice_observe(struct invoice *inv, const struct provider_report *report, int64_t now_us,
-		     struct arena *mem)
+static void observe_answer(struct invoice *inv, const struct provider_report *report,
+			   int64_t now_us, struct arena *mem)
 {
 	const struct payment_request was = inv->request;
 	const int64_t today = now_us / US_PER_DAY;
 	struct payment_request *r = &inv->request;
 
-	if (*report->request.error) {
-		observe_error(inv, report, now_us, mem);
-		return;
-	}
 	if (inv->provider != PROVIDER_EVM && *was.id && invoice_closed_at_provider(inv) &&
 	    report->request.state != REQUEST_PAID)
 		return; /* the answer to a slower process */
 	r->asked = report->request.asked;
 	observe_money(inv, report, now_us, mem);
 	*r = report->request;
-	r->permanent = false;
+	r->permanent = *r->error && was.permanent;
 	r->transaction = was.transaction;
 	if (r->state == REQUEST_VOID && *r->transaction && inv->status != INVOICE_VOID &&
 	    invoice_paid(inv, true) >= invoice_asked(inv))
@@ -403,4 +402,13 @@ void invoice_observe(struct invoice *inv, const struct provider_report *report, 
 		inv->status = INVOICE_VOID;
 		invoice_record(inv, "void", now_us, mem);
 	}
+}
+
+void invoice_observe(struct invoice *inv, const struct provider_report *report, int64_t now_us,
+		     struct arena *mem)
+{
+	if (!*report->request.error || report->was_read)
+		observe_answer(inv, report, now_us, mem);
+	if (*report->request.error)
+		observe_error(inv, report, now_us, mem);
 }

@@ -82,7 +82,8 @@ struct payment_request { /* the invoice as its provider has it */
 struct invoice_event {
 	const char *state;
 	int64_t at_us;
-	__int128 amount; /* of a refund; 0 in those of earlier releases */
+	__int128
+		amount; /* of a refund, negative if one has failed; 0 in those of earlier releases */
 };
 
 struct standing { /* derived by ledger_settle() */
@@ -224,6 +225,7 @@ struct provider_report {
 	const struct provider_entry *entries;
 	size_t n_entries;
 	enum provider_verb verb;
+	bool was_read; /* the error is that of a write, and the rest of the report counts */
 	bool settled_elsewhere; /* the provider was told earlier that it is paid */
 	bool is_final;          /* `received` also corrects a higher sum in our books */
 	bool has_balance;       /* the provider keeps a balance, so `from_balance` counts */

@@ -183,6 +183,7 @@ class FakeStripe(JsonServer):
 
     `hook(name)` follows each call; if it is true, the reply is lost.
     `errors` maps a call to "before" or "after": its next request fails there with a 500, which its key then replays.
+    The calls in `refused` get a 403, as with a key that lacks their right.
     """
 
     MINIMUM = 50
@@ -190,7 +191,7 @@ class FakeStripe(JsonServer):
     def __init__(self, test):
         self.customers, self.invoices, self.keys, self.requests, self.sent = {}, {}, {}, [], []
         self.errors, self.hidden, self.balances = {}, set(), {}
-        self.notes, self.records = {}, {}
+        self.notes, self.records, self.refused = {}, {}, set()
         self.hook = lambda name: False
         super().__init__(test)
 
@@ -237,6 +238,17 @@ class FakeStripe(JsonServer):
         with self.lock:
             return self.add_note(invoice, amount, **how)
 
+    def post_note(self, invoice, form, metadata):
+        line = form.get("lines[0][invoice_line_item]"), form.get("lines[0][tax_amounts][0][tax_rate]")
+        if line != (("il_1", "txr_1") if "lines" in invoice else (None, None)):
+            return 400, {"error": {"message": "a line with manual tax amounts is credited with tax_amounts"}}
+        amount = sum(int(value) for key, value in form.items() if key == "amount" or key.endswith("[amount]"))
+        note = self.add_note(invoice, amount, outside=int(form.get("out_of_band_amount", 0)), metadata=metadata)
+        if not note:
+            return 400, {"error": {"message": "the amounts do not add up"}}
+        note["tax"] = int(form.get("lines[0][tax_amounts][0][amount]", 0))
+        return 200, note
+
     def void_note(self, note):
         invoice = self.invoices[note["invoice"]]
         if invoice["status"] != "open":
@@ -252,7 +264,9 @@ class FakeStripe(JsonServer):
         url, key = urllib.parse.urlsplit(path), headers["Idempotency-Key"]
         form = dict(urllib.parse.parse_qsl(body.decode() or url.query))
         invoice = re.search(r"in_\d+", url.path)
-        name = f"{method} {re.sub('in_[0-9]+', 'ID', url.path)}"
+        name = f"{method} {re.sub('(in|cn|cus)_[0-9]+', 'ID', url.path)}"
+        if name in self.refused:
+            return 403, {"error": {"message": f"The key may not {name}"}}
         if key in self.keys:
             asked, reply = self.keys[key]
             return (
@@ -262,7 +276,7 @@ class FakeStripe(JsonServer):
             return 404 if invoice else 400, {"error": {"code": "resource_missing", "message": "No such object"}}
         error = self.errors.pop(name, None)
         reply = error != "before" and json.loads(
-            json.dumps(self.call(name, form, invoice and self.invoices[invoice[0]]))
+            json.dumps(self.call(name, form, invoice and self.invoices[invoice[0]], url.path.split("/")))
         )
         if error:
             reply = 500, {"error": {"message": "An unknown error occurred"}}
@@ -305,7 +319,7 @@ class FakeStripe(JsonServer):
             invoice |= {"status": "paid", "amount_due": 0, "amount_remaining": 0, "ending_balance": due}
         self.sent.append(invoice)
 
-    def call(self, name, form, invoice):
+    def call(self, name, form, invoice, path):
         metadata = {key[9:-1]: value for key, value in form.items() if key.startswith("metadata[")}
         action = name.removeprefix("POST /v1/invoices/ID/")
         if name.startswith("GET"):
@@ -321,11 +335,15 @@ class FakeStripe(JsonServer):
                 self.invoices[form["invoice"]][total] += int(form["amount"])
             return 200, {"id": "ii_1"}
         if name == "POST /v1/credit_notes":
-            amounts = {"amount": int(form["amount"]), "outside": int(form.get("out_of_band_amount", 0))}
-            note = self.add_note(self.invoices[form["invoice"]], **amounts, metadata=metadata)
-            return (200, note) if note else (400, {"error": {"message": "the amounts do not add up"}})
-        if name.startswith("POST /v1/credit_notes/"):
-            note = self.void_note(self.notes[name.split("/")[3]])
+            return self.post_note(self.invoices[form["invoice"]], form, metadata)
+        if name == "POST /v1/customers/ID":
+            self.customers[path[3]] |= form
+            return 200, self.customers[path[3]]
+        if name == "POST /v1/credit_notes/ID":
+            self.notes[path[3]]["metadata"] |= metadata
+            return 200, self.notes[path[3]]
+        if name == "POST /v1/credit_notes/ID/void":
+            note = self.void_note(self.notes[path[3]])
             return (200, note) if note else (400, {"error": {"message": "the invoice is not open"}})
         if name == "POST /v1/payment_records/report_payment":
             made = {"id": f"pr_{len(self.records)}", "amount": int(form["amount_requested[value]"])}
@@ -341,6 +359,8 @@ class FakeStripe(JsonServer):
             amounts = {key: int(value) for key, value in form.items() if key.endswith("[amount]")}
             invoice["subtotal"] += sum(amount for key, amount in amounts.items() if "tax" not in key)
             invoice["total"] += sum(amounts.values())
+            if invoice["total"] != invoice["subtotal"]:
+                invoice["lines"] = {"data": [{"id": "il_1", "taxes": [{"tax_rate_details": {"tax_rate": "txr_1"}}]}]}
         elif action == "finalize" and invoice["status"] == "draft":
             self.finalize(invoice)
         elif action in ("void", "pay", "mark_uncollectible") and invoice["status"] in ("open", "uncollectible"):

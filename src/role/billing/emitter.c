@@ -160,6 +160,12 @@ static void report_visit(const struct billing_role *role, const struct open_invo
 		jobs_fail(store_jobs(role->docs.store), run, reason);
 }
 
+/* A closed invoice that cannot be read, such as one from Stripe's test mode, waits for its next turn. */
+static bool needs_retry(const struct provider_report *report)
+{
+	return *report->request.error && (report->verb != VERB_WATCH || report->was_read);
+}
+
 static bool visit(void *ctx, struct open_invoice *entry)
 {
 	const struct billing_role *role = ctx;
@@ -176,7 +182,7 @@ static bool visit(void *ctx, struct open_invoice *entry)
 	ok = advance(role, &f, entry, mem, &err);
 	if (!ok)
 		log_err(LOG_ERROR, &err, "cannot process an invoice; retrying");
-	if (ok && (!*f.call.report.request.error || f.call.report.verb == VERB_WATCH))
+	if (ok && !needs_retry(&f.call.report))
 		entry->failures = 0;
 	else
 		entry->wait_us = retry_wait_us(&f, (uint64_t)entry->failures++, check_us);

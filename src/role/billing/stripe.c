@@ -179,10 +179,9 @@ static bool take_result(struct provider_call *c, const json_t *theirs, struct er
 	return true;
 }
 
-static bool read_invoice(struct provider_call *c, json_t **out, bool *missing, struct err *err)
+static bool read_invoice(struct provider_call *c, const char *id, json_t **out, bool *missing,
+			 struct err *err)
 {
-	const char *id = c->invoice->request.id;
-
 	return stripe_exchange(c, arena_printf(c->mem, "invoices/%s", stripe_escaped(c, id)), NULL,
 			       out, missing, err) &&
 	       (!*out || stripe_check_id(*out, id, err));
@@ -303,12 +302,26 @@ static bool send_invoice(struct provider_call *c, struct err *err)
 	       take_result(c, theirs, err);
 }
 
-static bool ask(struct provider_call *c, struct err *err)
+/* The customer may have paid, whatever became of our write.  Always false, with the write's error. */
+static bool read_after_failure(struct provider_call *c, const char *id)
 {
 	CLEANUP(json_decref) json_t *theirs = NULL;
+	struct err ignored;
 
-	return read_invoice(c, &theirs, NULL, err) && stripe_send_money(c, &theirs, err) &&
-	       take_result(c, theirs, err);
+	if (c->retry_after_us == 0 && read_invoice(c, id, &theirs, NULL, &ignored))
+		c->report.was_read = take_result(c, theirs, &ignored);
+	return false;
+}
+
+static bool ask(struct provider_call *c, struct err *err)
+{
+	const char *id = c->invoice->request.id;
+	CLEANUP(json_decref) json_t *theirs = NULL;
+
+	if (!read_invoice(c, id, &theirs, NULL, err))
+		return false;
+	return stripe_send_money(c, &theirs, err) ? take_result(c, theirs, err)
+						  : read_after_failure(c, id);
 }
 
 static bool tell_outcome(struct provider_call *c, json_t **theirs, struct err *err)
@@ -328,6 +341,23 @@ static bool tell_outcome(struct provider_call *c, json_t **theirs, struct err *e
 			      err);
 }
 
+/* A refused credit note must not leave Stripe asking for an invoice that is settled. */
+static bool end_collection(struct provider_call *c, json_t **theirs, struct err *err)
+{
+	const char *id = arena_printf(c->mem, "%s", doc_string(*theirs, "id"));
+	const bool has_money = stripe_send_money(c, theirs, err);
+	const bool is_closed =
+		doc_is(*theirs, "status", "paid") || doc_is(*theirs, "status", "void");
+
+	if (!has_money && err->code != ERR_INVALID)
+		return read_after_failure(c, id);
+	if (!is_closed && !tell_outcome(c, theirs, err))
+		return read_after_failure(c, id);
+	if (!has_money && !doc_is(*theirs, "status", "void"))
+		return read_after_failure(c, id);
+	return take_result(c, *theirs, err);
+}
+
 /* A draft is left alone, since Stripe never sends it.  So is what this key cannot see, such as an
  * invoice from test mode, and another invoice that only has our id. */
 static bool close_invoice(struct provider_call *c, struct err *err)
@@ -337,18 +367,14 @@ static bool close_invoice(struct provider_call *c, struct err *err)
 	CLEANUP(json_decref) json_t *theirs = NULL;
 	bool missing = false;
 
-	if (sent ? !read_invoice(c, &theirs, &missing, err)
+	if (sent ? !read_invoice(c, c->invoice->request.id, &theirs, &missing, err)
 		 : *customer && !find_invoice(c, customer, &theirs, &missing, err))
 		return false;
 	c->report.request.state = REQUEST_VOID;
 	if (!theirs || doc_is(theirs, "status", "draft") ||
 	    (!sent && !check_amount(c, theirs, err)))
 		return true;
-	if (!stripe_send_money(c, &theirs, err))
-		return false;
-	return (doc_is(theirs, "status", "paid") || doc_is(theirs, "status", "void") ||
-		tell_outcome(c, &theirs, err)) &&
-	       take_result(c, theirs, err);
+	return end_collection(c, &theirs, err);
 }
 
 const struct provider stripe_provider = { send_invoice, ask, close_invoice };

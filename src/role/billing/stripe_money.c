@@ -270,9 +270,36 @@ static bool post(struct provider_call *c, const char *path, const char *form, js
 	       stripe_check_id(*theirs, NULL, err);
 }
 
+/* Stripe refuses a bare amount for a line whose tax we have set.  `like` gives the share of tax. */
+static const char *note_amounts(const struct provider_call *c, const json_t *theirs,
+				__int128 amount, const struct invoice *like)
+{
+	const json_t *lines = json_object_get(json_object_get(theirs, "lines"), "data");
+	const __int128 tax = credit_note_tax(like, amount);
+	const char *net = stripe_amount_param(c, amount - tax);
+
+	for (size_t i = 0; i < json_array_size(lines) && c->invoice->tax != 0; i++) {
+		const json_t *line = json_array_get(lines, i);
+		const json_t *taxed = json_array_get(json_object_get(line, "taxes"), 0);
+		const char *rate =
+			doc_string(json_object_get(taxed, "tax_rate_details"), "tax_rate");
+
+		if (*rate)
+			return arena_printf(
+				c->mem,
+				"lines[0][type]=invoice_line_item&lines[0][invoice_line_item]=%s"
+				"&lines[0][amount]=%s&lines[0][tax_amounts][0][amount]=%s"
+				"&lines[0][tax_amounts][0][taxable_amount]=%s"
+				"&lines[0][tax_amounts][0][tax_rate]=%s",
+				stripe_id(c, line), net, stripe_amount_param(c, tax), net,
+				stripe_escaped(c, rate));
+	}
+	return arena_printf(c->mem, "amount=%s", stripe_amount_param(c, amount));
+}
+
 /* What exceeds the rest of the invoice is credit in our books, so Stripe must not credit it again. */
-static bool send_note(struct provider_call *c, __int128 amount, const char *details,
-		      json_t **theirs, struct err *err)
+static bool send_note(struct provider_call *c, __int128 amount, const struct invoice *like,
+		      const char *details, json_t **theirs, struct err *err)
 {
 	const struct invoice *inv = c->invoice;
 	const __int128 room = stripe_amount(inv, *theirs, "total") -
@@ -284,8 +311,8 @@ static bool send_note(struct provider_call *c, __int128 amount, const char *deta
 	if (sent <= 0)
 		return true;
 	return post(c, "credit_notes",
-		    arena_printf(c->mem, "invoice=%s&amount=%s%s%s", stripe_id(c, *theirs),
-				 stripe_amount_param(c, sent),
+		    arena_printf(c->mem, "invoice=%s&%s%s%s", stripe_id(c, *theirs),
+				 note_amounts(c, *theirs, sent, like),
 				 stripe_param(c, "out_of_band_amount",
 					      excess ? stripe_amount_param(c, excess) : ""),
 				 details),
@@ -311,7 +338,7 @@ static bool follow_note(struct provider_call *c, const struct invoice *note, str
 	if (sent || is_void || !note->for_provider)
 		return true;
 	return send_note(
-		c, -note->total,
+		c, -note->total, note,
 		arena_printf(c->mem, "%s%s%s", stripe_param(c, "metadata[" TAG "]", note->id),
 			     stripe_param(c, "metadata[" CORRECTION "]",
 					  note->is_discount ? "" : "true"),
@@ -394,7 +421,7 @@ bool stripe_send_money(struct provider_call *c, json_t **theirs, struct err *err
 
 bool stripe_cancel_rest(struct provider_call *c, json_t **theirs, struct err *err)
 {
-	return send_note(c, stripe_amount(c->invoice, *theirs, "amount_remaining"),
+	return send_note(c, stripe_amount(c->invoice, *theirs, "amount_remaining"), c->invoice,
 			 "&metadata[" TAG "]=" TAG_OF_REST "&memo=The+invoice+was+cancelled",
 			 theirs, err);
 }

@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""An invoice that is not issued, sent or booked is an attention item, and Stripe has what the books have.
+
+usage: last_mile_test.py AtStripe|Unbilled
+"""
+
+import json
+
+import servers
+from charging_test import Shop
+from payments import ask, await_payment
+from restore_test import back_up, restore
+from servers import stays, until
+
+
+class Items(Shop):
+    def await_item(self, code, text):
+        until(lambda: text in json.dumps(self.attention(code)), f"{code} says {text}")
+
+    def await_end(self, code):
+        until(lambda: not self.attention(code), f"{code} has ended")
+
+
+class AtStripe(Items):
+    def sent(self, amount):
+        invoice = self.issue(amount, "stripe")
+        return invoice, self.stripe.invoices[await_payment(invoice, "open")["payment"]["id"]]
+
+    def test_a_payment_is_booked_while_a_taxed_credit_note_is_refused(self):
+        ask(self.start(), "account", "set", "--tax-rate", "19")
+        invoice, theirs = self.sent(100)
+        self.stripe.refused = {"POST /v1/credit_notes"}
+        self.enter("credit", invoice, "--amount", "11.90")
+        self.await_item("invoices_failing", "may not POST /v1/credit_notes")
+        self.stripe.pay(theirs)
+        self.assertEqual(self.await_status(invoice, "paid")["paid"], "119.00")
+        stays(lambda: self.attention("invoices_failing"), "Stripe still lacks the note", 1)
+        self.assertEqual([event["state"] for event in invoice()["history"]].count("error"), 1)
+        self.stripe.refused = set()
+        self.await_end("invoices_failing")
+        self.assertEqual([(note["total"], note["tax"]) for note in self.stripe.notes.values()], [(1190, 190)])
+
+    def test_a_refused_credit_note_does_not_keep_a_settled_invoice_open(self):
+        self.start()
+        invoice, theirs = self.sent(100)
+        self.stripe.refused = {"POST /v1/credit_notes"}
+        self.enter("credit", invoice, "--amount", "10")
+        self.enter("mark-paid", invoice)
+        until(lambda: theirs["status"] == "paid", "Stripe stops collecting")
+
+    def test_a_refund_that_fails_becomes_credit(self):
+        self.start(billing_check="50ms")
+        invoice, theirs = self.sent(10)
+        theirs["refunds"] = [{"id": "re_1", "amount": 1000, "status": "succeeded"}]
+        self.stripe.pay(theirs)
+        self.await_status(invoice, "refunded")
+        theirs["refunds"][0]["status"] = "failed"
+        until(lambda: [b["credit"] for b in self.account()["balances"]] == ["10.00"], "the money is owed again")
+        amounts = sorted(payment["amount"] for payment in ask(self.p, "payment", "ls"))
+        self.assertEqual(amounts, ["-10.00", "10.00", "10.00"])
+
+
+if __name__ == "__main__":
+    servers.main()
