@@ -11,6 +11,10 @@ struct confirmation {             /* of an e-mail address that the owner has ent
 	int64_t day, count;       /* how many were requested on that day */
 };
 
+struct customer_changes { /* details that have changed, and that Stripe does not have yet */
+	bool email, name, address;
+};
+
 struct account {
 	const char *email, *payer, *stripe_customer;
 	struct party buyer;
@@ -18,6 +22,7 @@ struct account {
 	bool hold;
 	bool auto_charge; /* Stripe charges the customer's default payment method */
 	struct confirmation confirmation;
+	struct customer_changes unsent;
 	struct warned warned;
 	enum exemption { EXEMPT_BY_DEFAULT, EXEMPT_NO, EXEMPT_YES } exempt;
 	int64_t start, end; /* the first and last day that are charged, as the operator set them */
@@ -28,6 +33,12 @@ struct account {
 	int64_t removal_announced; /* the date in the last final notice that was queued */
 	int64_t notice_queued_on;  /* the day on which it was last queued */
 };
+
+/* Whether any detail has to be sent to Stripe. */
+static inline bool account_has_unsent(const struct account *account)
+{
+	return account->unsent.email || account->unsent.name || account->unsent.address;
+}
 
 struct seller {
 	struct party party;

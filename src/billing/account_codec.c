@@ -37,6 +37,12 @@ static const struct field confirmation_fields[] = {
 	FIELD("count", field_int, confirmation.count, NULL),
 	{ NULL },
 };
+static const struct field unsent_fields[] = {
+	FIELD("email", field_flag, unsent.email, NULL),
+	FIELD("name", field_flag, unsent.name, NULL),
+	FIELD("address", field_flag, unsent.address, NULL),
+	{ NULL },
+};
 static const struct field warned_fields[] = {
 	FIELD("lost_pins", field_int, warned.lost_pins, NULL),
 	FIELD("lost_on", field_date, warned.lost_on, NULL),
@@ -71,6 +77,12 @@ const struct field account_fields[] = {
 	  .type = &field_object,
 	  .flags = FIELD_PRIVATE,
 	  .fields = confirmation_fields },
+	{ .name = "unsent",
+	  .description =
+		  "Whether the `email`, `name` and `address` have changed since Stripe got them.",
+	  .type = &field_object,
+	  .flags = FIELD_PRIVATE,
+	  .fields = unsent_fields },
 	{ .name = "warned",
 	  .description = "The `lost_pins` and `near_quota` of the last warnings by e-mail, and "
 			 "their dates "

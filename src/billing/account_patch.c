@@ -72,6 +72,20 @@ static bool check_tax_rate(const char *text, struct err *err)
 		       "tax_rate must be a percentage from 0 to 100, such as 19 or 8.875");
 }
 
+/* Operators edit customers at Stripe too, so only what changes here is sent.  Stripe cannot do without an e-mail
+ * address. */
+static struct customer_changes unsent_after(const struct account *was, const struct account *is)
+{
+	if (!*is->stripe_customer || strcmp(is->stripe_customer, was->stripe_customer) != 0)
+		return (struct customer_changes){ 0 };
+	return (struct customer_changes){
+		.email = *is->email && (was->unsent.email || strcmp(is->email, was->email) != 0),
+		.name = was->unsent.name || strcmp(is->buyer.name, was->buyer.name) != 0,
+		.address =
+			was->unsent.address || strcmp(is->buyer.address, was->buyer.address) != 0,
+	};
+}
+
 bool account_patch(struct account *account, const json_t *changes, struct arena *mem,
 		   struct err *err)
 {
@@ -101,6 +115,7 @@ bool account_patch(struct account *account, const json_t *changes, struct arena 
 	if (json_object_get(rest, "email"))
 		a.confirmation.email = a.confirmation.code = "";
 	a.closed &= a.end != 0;
+	a.unsent = unsent_after(account, &a);
 	*account = a;
 	return true;
 }
@@ -171,6 +186,7 @@ bool account_patch_contact(struct account *account, const struct contact_change 
 	if (json_object_get(rest, "email") && strcmp(entered, a.email) != 0 &&
 	    !request_confirmation(&a.confirmation, entered, change, err))
 		return false;
+	a.unsent = unsent_after(account, &a);
 	*account = a;
 	return true;
 }

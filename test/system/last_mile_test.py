@@ -48,6 +48,24 @@ class AtStripe(Items):
         self.enter("mark-paid", invoice)
         until(lambda: theirs["status"] == "paid", "Stripe stops collecting")
 
+    def test_only_the_details_that_change_are_sent(self):
+        p = self.start()
+        self.sent(10)
+        [customer] = self.stripe.customers.values()
+        customer["name"] = "Edited at Stripe"
+        for address in ("b@example.org", "c@example.org", "b@example.org"):
+            ask(p, "account", "set", "--email", address)
+            until(lambda a=address: customer["email"] == a, "Stripe has the address")
+        self.assertEqual(customer["name"], "Edited at Stripe")
+        self.stripe.refused = {"POST /v1/customers/ID"}
+        key = p.cli("key", "create", "--owner", "acme", "--role", "owner-admin").stdout.strip()
+        p.cli("account", "set", "--name", "A & B", "--address", "Weg 1", PINFOLD_KEY=key)
+        self.await_item("jobs_failing", "Stripe customer of acme")
+        self.sent(20)
+        self.stripe.refused = set()
+        self.await_end("jobs_failing")
+        self.assertEqual((customer["name"], customer["address[line1]"]), ("A & B", "Weg 1"))
+
     def test_a_refund_that_fails_becomes_credit(self):
         self.start(billing_check="50ms")
         invoice, theirs = self.sent(10)

@@ -6,6 +6,8 @@
 #include "role/billing/evm_scan.h"
 #include "role/billing/follow.h"
 #include "role/billing/matching.h"
+#include "role/billing/stripe_customer.h"
+#include "service/billing/accounts.h"
 #include "service/recovery.h"
 #include "service/webhooks/queue.h"
 
@@ -104,6 +106,21 @@ static struct open_invoice_summary summary_of(const struct invoice *inv, int64_t
 					      .stage = collection->stage };
 }
 
+static bool is_customer(const struct open_invoice *entry)
+{
+	return slice_eq_str(entry->ref.number, OPEN_CUSTOMER);
+}
+
+static bool update_customer(struct provider_call call, struct open_invoice *entry, struct err *err)
+{
+	struct account account;
+
+	call.account = &account;
+	entry->wait_us = -1;
+	return accounts_get(call.docs, entry->ref.owner, call.mem, &account, err) &&
+	       stripe_update_customer(&call, entry->ref.owner, err);
+}
+
 static bool advance(const struct billing_role *role, struct following *f,
 		    struct open_invoice *entry, struct arena *mem, struct err *err)
 {
@@ -115,6 +132,8 @@ static bool advance(const struct billing_role *role, struct following *f,
 		return false;
 	if (hold) /* since the step began */
 		return true;
+	if (is_customer(entry))
+		return update_customer(f->call, entry, err);
 	if (!follow_invoice(role, f, mem, err))
 		return false;
 	if (!f->change.invoice) { /* its issuer has not written it yet, or has crashed */
@@ -146,7 +165,7 @@ static int64_t retry_wait_us(const struct following *f, uint64_t failures, int64
 static void report_visit(const struct billing_role *role, const struct open_invoice *entry,
 			 const char *reason, struct arena *mem)
 {
-	const struct job_run run = {
+	struct job_run run = {
 		.job = JOB_INVOICE,
 		.subject = slice_str(arena_printf(mem, "%.*s %.*s", SLICE_FMT(entry->ref.owner),
 						  SLICE_FMT(entry->ref.number))),
@@ -154,6 +173,10 @@ static void report_visit(const struct billing_role *role, const struct open_invo
 		.keep_us = entry->wait_us + 5 * US_PER_MIN,
 	};
 
+	if (is_customer(entry)) {
+		run.job = "update of the Stripe customer of";
+		run.subject = entry->ref.owner;
+	}
 	if (entry->failures == 0)
 		jobs_clear(store_jobs(role->docs.store), run);
 	else if (entry->failures >= JOB_FAILURES_MIN)
@@ -181,7 +204,9 @@ static bool visit(void *ctx, struct open_invoice *entry)
 	entry->wait_us = check_us;
 	ok = advance(role, &f, entry, mem, &err);
 	if (!ok)
-		log_err(LOG_ERROR, &err, "cannot process an invoice; retrying");
+		log_err(LOG_ERROR, &err,
+			is_customer(entry) ? "cannot update a Stripe customer; retrying"
+					   : "cannot process an invoice; retrying");
 	if (ok && !needs_retry(&f.call.report))
 		entry->failures = 0;
 	else

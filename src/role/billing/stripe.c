@@ -10,7 +10,9 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/log.h"
 #include "billing/stripe_units.h"
+#include "role/billing/stripe_customer.h"
 #include "role/billing/stripe_money.h"
 #include "service/billing/accounts.h"
 #include "service/billing/serials.h"
@@ -19,67 +21,6 @@
 static const char *money_text(const struct provider_call *c, __int128 amount)
 {
 	return amount_text(amount, c->invoice->decimals, c->mem);
-}
-
-/* ---- customers ---- */
-
-static bool keep_first_customer(void *id, struct account *account, struct arena *mem UNUSED,
-				struct err *err UNUSED)
-{
-	if (!*account->stripe_customer)
-		account->stripe_customer = id;
-	return true;
-}
-
-/* After an error Stripe may have made the customer all the same. */
-static bool find_customer(struct provider_call *c, json_t **out, struct err *err)
-{
-	CLEANUP(json_decref) json_t *page = NULL;
-	const json_t *list;
-
-	if (!stripe_request(c,
-			    arena_printf(c->mem, "customers?limit=100%s",
-					 stripe_param(c, "email", c->account->email)),
-			    NULL, &page, err))
-		return false;
-	list = json_object_get(page, "data");
-	for (size_t i = 0; i < json_array_size(list) && !*out; i++)
-		if (strcmp(stripe_metadata(json_array_get(list, i), "pinfold_owner"),
-			   c->invoice->owner) == 0)
-			*out = json_incref(json_array_get(list, i));
-	return true;
-}
-
-/* The id is durable before it is used, because invoices are looked up by customer. */
-static bool need_customer(struct provider_call *c, const char **out, struct err *err)
-{
-	const struct invoice *inv = c->invoice;
-	CLEANUP(json_decref) json_t *customer = NULL;
-	struct account account;
-
-	*out = stripe_escaped(c, c->account->stripe_customer);
-	if (**out)
-		return true;
-	if (!*c->account->email)
-		return err_set(err, ERR_INVALID,
-			       "Stripe needs the owner's email address; set it with `pinfold "
-			       "account set --email`");
-	if ((c->report.request.attempt > 0 && !find_customer(c, &customer, err)) ||
-	    (!customer &&
-	     !stripe_request(c, "customers",
-			     arena_printf(c->mem, "name=%s%s%s%s",
-					  stripe_escaped(c, *inv->buyer.name ? inv->buyer.name
-									     : inv->owner),
-					  stripe_param(c, "email", c->account->email),
-					  stripe_param(c, "metadata[pinfold_owner]", inv->owner),
-					  stripe_param(c, "address[line1]", inv->buyer.address)),
-			     &customer, err)) ||
-	    !accounts_edit(c->docs, slice_str(inv->owner), keep_first_customer,
-			   (void *)doc_string(customer, "id"), c->mem, &account, err) ||
-	    !store_sync(c->docs->store, store_mark(c->docs->store), err))
-		return false;
-	*out = stripe_escaped(c, account.stripe_customer);
-	return **out || err_set(err, ERR_UNAVAILABLE, "Stripe returned a customer without an id");
 }
 
 /* ---- reading invoices ---- */
@@ -288,7 +229,11 @@ static bool send_invoice(struct provider_call *c, struct err *err)
 	const char *customer;
 	bool draft;
 
-	if (!need_customer(c, &customer, err) || !find_invoice(c, customer, &theirs, NULL, err) ||
+	/* The update has its own retries and its own item, and delays no invoice. */
+	if (!stripe_update_customer(c, slice_str(c->invoice->owner), err))
+		log_err(LOG_DEBUG, err, "the invoice is sent with the customer's earlier details");
+	if (!stripe_need_customer(c, &customer, err) ||
+	    !find_invoice(c, customer, &theirs, NULL, err) ||
 	    (!theirs && !create_draft(c, customer, &theirs, err)) ||
 	    !stripe_check_id(theirs, NULL, err))
 		return false;

@@ -57,7 +57,8 @@ bool stripe_exchange(struct provider_call *c, const char *path, const char *form
 
 	if (!*s->stripe.key)
 		return err_set(err, ERR_INVALID, "billing.stripe.key is not set");
-	if (form)
+	/* The update of a customer has no invoice.  With a key, a return to an earlier value would be ignored. */
+	if (form && c->invoice)
 		headers[2] =
 			arena_printf(c->mem, "Idempotency-Key: %s", idempotency_key(c, path, form));
 	if (!provider_fetch(c,

@@ -174,6 +174,8 @@ static bool read_entry(void *ctx, struct doc_name name, const json_t *body, bool
 {
 	const struct reading *r = ctx;
 
+	if (slice_eq_str(ref_of(name.key).number, OPEN_CUSTOMER))
+		return true;
 	return r->fn(r->ctx,
 		     &(struct open_invoice){ ref_of(name.key),
 					     .summary = open_invoice_decode(body).summary },

@@ -9,6 +9,9 @@
 #include "records/open_invoice_record.h"
 #include "service/fields.h"
 
+/* In place of a number: the entry that sends an owner's changed details to Stripe.  Only a walk sees it. */
+#define OPEN_CUSTOMER "customer"
+
 struct invoice_ref {
 	struct slice owner, number;
 };

@@ -157,9 +157,16 @@ bool v1_list_accounts(struct call *c, struct err *err)
 /* Open invoices may have been waiting for these details. */
 static bool wake_invoices(struct call *c, struct err *err)
 {
+	const struct invoice_ref customer = { .owner = c->owner,
+					      .number = SLICE_LIT(OPEN_CUSTOMER) };
+	struct account account;
 	struct ledger ledger;
 
-	if (!invoices_read(DOCS(c), c->owner, c->mem, &ledger, err))
+	if (!invoices_read(DOCS(c), c->owner, c->mem, &ledger, err) ||
+	    !accounts_get(DOCS(c), c->owner, c->mem, &account, err))
+		return false;
+	if (!(account_has_unsent(&account) ? open_invoices_add : open_invoices_wake)(DOCS(c),
+										     customer, err))
 		return false;
 	for (size_t i = 0; i < ledger.n; i++)
 		if (!open_invoices_wake(DOCS(c), invoice_ref_of(&ledger.at[i]), err))
