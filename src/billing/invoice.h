@@ -202,6 +202,7 @@ struct provider_note { /* a credit note at the provider */
 	__int128 to_balance;   /* the part of it that the provider will take off later invoices */
 	__int128 paid_outside; /* the part that the operator has given back in another way */
 	int64_t date;
+	int64_t serial; /* that we have given it; 0: none yet */
 	bool is_void, is_correction;
 };
 

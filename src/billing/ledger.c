@@ -69,11 +69,12 @@ static void settle_alone(const struct ledger *l, struct invoice *inv)
 
 static void apply_note(const struct ledger *l, struct invoice *note)
 {
+	const bool is_at_provider = note->for_provider || *note->provider_note;
 	struct invoice *own = ledger_find(l, slice_str(note->credits));
 
 	if (own && own < note && same_month(own, note))
 		own->standing.credited += offset(&own->standing.balance, &note->standing.spare);
-	if (own && note->for_provider && note->n_history > 0)
+	if (own && is_at_provider && note->n_history > 0)
 		own->standing.noted_at = note->history[note->n_history - 1].at_us;
 	for (size_t i = (size_t)(note - l->at); i-- > 0;)
 		if (same_month(&l->at[i], note))

@@ -8,7 +8,7 @@ import json
 
 import servers
 from charging_test import Shop
-from payments import ask, await_payment
+from payments import Receiver, ask, await_payment
 from restore_test import back_up, restore
 from servers import stays, until
 
@@ -65,6 +65,27 @@ class AtStripe(Items):
         self.stripe.refused = set()
         self.await_end("jobs_failing")
         self.assertEqual((customer["name"], customer["address[line1]"]), ("A & B", "Weg 1"))
+
+    def test_credit_notes_keep_their_serials_over_a_restore(self):
+        def serials():
+            return {document["total"]: document.get("serial") for document in ask(p, "invoice", "ls")}
+
+        p, receiver = self.start(), Receiver(self)
+        p.cli("webhook", "add", receiver.url, "--all-owners")
+        invoice, theirs = self.sent(100)
+        back_up(p)
+        self.enter("credit", invoice, "--amount", "10")
+        note = self.stripe.credit(theirs, 500)
+        until(lambda: note["metadata"].get("pinfold_serial") == "3", "Stripe has the serial")
+        until(lambda: receiver.types().count("invoice.issued") == 3, "all are announced")
+        before = serials()
+        restore(p)
+        self.move_to(self.day)
+        p.cli("invoice", "reconcile")
+        self.assertIn("at least 3", p.cli("billing", "resume", "--yes", "--last-serial", "1", code=1).stderr)
+        p.cli("billing", "resume", "--yes", "--last-serial", "3")
+        self.assertEqual(serials(), before)
+        stays(lambda: receiver.types().count("invoice.issued") == 3, "none is announced again", 1)
 
     def test_a_refund_that_fails_becomes_credit(self):
         self.start(billing_check="50ms")

@@ -187,14 +187,16 @@ static bool announce(struct review *r, struct err *err)
 	const struct account *a = &r->account;
 	const char *stage = debt_stage_name(a->debt.stage),
 		   *date = day_text(a->debt.removal_day, r->mem);
+	/* A restore sets the count back. */
+	const char *change =
+		arena_printf(r->mem, "%" PRId64 " %" PRId64, a->debt_changes, r->facts.today);
 	const bool new_stage = a->debt_changes != a->debt_announced,
 		   new_date = a->debt.removal_day != a->removal_announced;
 
 	if (!new_stage && !new_date)
 		return true;
 	if (!count_pins(r, err) ||
-	    (new_stage && !publish(r, arena_printf(r->mem, "debt.%s", stage),
-				   arena_printf(r->mem, "%" PRId64, a->debt_changes), err)) ||
+	    (new_stage && !publish(r, arena_printf(r->mem, "debt.%s", stage), change, err)) ||
 	    (new_date && !publish(r, FINAL_NOTICE, date, err)))
 		return false;
 	if (new_date)

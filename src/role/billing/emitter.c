@@ -1,5 +1,7 @@
 #include "role/billing/emitter.h"
 
+#include <inttypes.h>
+
 #include "base/log.h"
 #include "http_client/retry.h"
 #include "role/billing/collection.h"
@@ -28,13 +30,17 @@ static bool set_announced(const void *count, struct invoice *invoice, int64_t no
 	return true;
 }
 
-/* A state that recurs needs a message id of its own. */
+/* A state that recurs needs a message id of its own.  So does an invoice that has its id from one that a restore
+ * has lost. */
 static const char *cause_of(const struct invoice *inv, size_t event, struct arena *mem)
 {
+	const char *document =
+		inv->serial ? arena_printf(mem, "%s #%" PRId64, inv->id, inv->serial) : inv->id;
+
 	for (size_t i = 0; i < event; i++)
 		if (strcmp(inv->history[i].state, inv->history[event].state) == 0)
-			return arena_printf(mem, "%s %zu", inv->id, event);
-	return inv->id;
+			return arena_printf(mem, "%s %zu", document, event);
+	return document;
 }
 
 /* Queues a webhook message for each state that has none yet. */

@@ -45,7 +45,7 @@ bool follow_invoice(const struct billing_role *role, struct following *f, struct
 		return false;
 	verb = change->invoice ? invoice_verb(change->invoice, clock_wall_us(docs->clock))
 			       : VERB_NONE;
-	if (verb == VERB_NONE || (f->only_ask && verb != VERB_ASK))
+	if (f->only_ask ? verb != VERB_ASK && verb != VERB_WATCH : verb == VERB_NONE)
 		return cover_refund(docs, change->invoice, err);
 	/* The invoice is durable before its provider hears of it. */
 	if (!accounts_get(docs, change->ref.owner, mem, account, err) ||

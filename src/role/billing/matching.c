@@ -167,7 +167,7 @@ static bool match_open(void *ctx, const struct open_invoice *entry, struct err *
 		reconciliation_note(&m->state,
 				    (struct finding){ inv->owner, inv->number, inv->request.error },
 				    false, m->mem);
-	else if (inv->standing.status != INVOICE_ISSUED)
+	else if (f.call.report.verb == VERB_ASK && inv->standing.status != INVOICE_ISSUED)
 		note(m, inv,
 		     arena_printf(m->mem, "it has become %s",
 				  invoice_status_name(inv->standing.status)));

@@ -1,11 +1,13 @@
 #include "role/billing/stripe_money.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "billing/credit_note.h"
 #include "store/upgrade_state.h"
 
 #define TAG         "pinfold_id" /* in the metadata */
+#define SERIAL      "pinfold_serial"
 #define CORRECTION  "pinfold_correction"
 #define TAG_OF_REST "rest" /* of the credit note that ends a collection */
 
@@ -151,6 +153,7 @@ static struct provider_note note_of(const struct provider_call *c, const json_t 
 		.id = arena_printf(c->mem, "%s", doc_string(item, "id")),
 		.tag = arena_printf(c->mem, "%s", stripe_metadata(item, TAG)),
 		.date = day_of(c, item, "created"),
+		.serial = strtoll(stripe_metadata(item, SERIAL), NULL, 10),
 		.is_void = doc_is(item, "status", "void"),
 		.is_correction = *stripe_metadata(item, CORRECTION),
 	};
@@ -324,6 +327,7 @@ static bool follow_note(struct provider_call *c, const struct invoice *note, str
 {
 	const bool is_void = note->standing.status == INVOICE_VOID;
 	const struct provider_note *sent = NULL;
+	const char *serial = note->serial ? arena_printf(c->mem, "%" PRId64, note->serial) : "";
 
 	for (size_t i = 0; i < known.n; i++)
 		if (credit_note_find(c->ledger, &known.at[i]) == note)
@@ -335,11 +339,16 @@ static bool follow_note(struct provider_call *c, const struct invoice *note, str
 			    arena_printf(c->mem, "credit_notes/%s/void",
 					 stripe_escaped(c, sent->id)),
 			    "", theirs, err);
+	if (sent && !is_void && sent->serial != note->serial) /* a restore takes it from there */
+		return !*serial ||
+		       post(c, arena_printf(c->mem, "credit_notes/%s", stripe_escaped(c, sent->id)),
+			    arena_printf(c->mem, "metadata[" SERIAL "]=%s", serial), theirs, err);
 	if (sent || is_void || !note->for_provider)
 		return true;
 	return send_note(
 		c, -note->total, note,
-		arena_printf(c->mem, "%s%s%s", stripe_param(c, "metadata[" TAG "]", note->id),
+		arena_printf(c->mem, "%s%s%s%s", stripe_param(c, "metadata[" TAG "]", note->id),
+			     stripe_param(c, "metadata[" SERIAL "]", serial),
 			     stripe_param(c, "metadata[" CORRECTION "]",
 					  note->is_discount ? "" : "true"),
 			     stripe_param(c, "memo",

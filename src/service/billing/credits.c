@@ -1,6 +1,7 @@
 #include "service/billing/credits.h"
 
 #include "service/billing/issuing.h"
+#include "service/billing/serials.h"
 #include "service/billing/usage.h"
 #include "store/upgrade_state.h"
 
@@ -34,6 +35,26 @@ bool credits_issue(const struct documents *docs, struct invoice_ref ref, const c
 	return *out || err_set(err, ERR_UNAVAILABLE, "the month was invoiced meanwhile; retry");
 }
 
+/* A note that a restore has lost was numbered and announced before.  It keeps its serial, unless that was given again. */
+static bool store_note(const struct documents *docs, struct invoice *note, int64_t serial,
+		       struct arena *mem, bool *created, struct err *err)
+{
+	struct invoice_ref holder;
+
+	if (serial <= 0 || serial > SERIAL_MAX)
+		return issuing_create(docs, note, mem, created, err);
+	if (!serials_skip_to(docs, serial, err) || !serials_find(docs, serial, mem, &holder, err))
+		return false;
+	if (holder.number.len > 0)
+		return issuing_create(docs, note, mem, created, err);
+	note->id = invoice_id_of(docs, note, mem);
+	note->serial = serial;
+	invoice_record(note, "issued", note->date * US_PER_DAY, mem);
+	note->announced = (int64_t)note->n_history;
+	return invoices_create(docs, note, created, err) &&
+	       (!*created || serials_index(docs, serial, invoice_ref_of(note), err));
+}
+
 /* Nothing beyond the invoice is credited. */
 static bool add_note(const struct documents *docs, const struct ledger *ledger,
 		     const struct invoice *inv, const struct provider_note *theirs,
@@ -65,7 +86,7 @@ static bool add_note(const struct documents *docs, const struct ledger *ledger,
 	paid.is_balance = true;
 	if (paid.amount > 0)
 		invoice_add_payment(&note, paid, mem);
-	if (!issuing_create(docs, &note, mem, &created, err))
+	if (!store_note(docs, &note, theirs->serial, mem, &created, err))
 		return false;
 	return created || err_set(err, ERR_UNAVAILABLE, "the month was invoiced meanwhile");
 }
