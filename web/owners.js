@@ -38,8 +38,16 @@ const quotaChange = ({ pins, size }, owner) => ({
   ...(size !== quotaValues(owner).size && { max_bytes: size ? Math.ceil(Number(size) * GIB) : null }),
 });
 
+/** @param {string} text */
+const paragraph = (text) => h('p', {}, text);
+
 /** @param {string} owner @param {string} price @param {string} [effective] */
-const assignPrice = (owner, price, effective) => call('POST', path`/v1/prices/${price}/assign`, { owner, query: { effective } });
+async function assignPrice(owner, price, effective) {
+  const reply = await call('POST', path`/v1/prices/${price}/assign`, { owner, query: { effective } });
+  const { warnings = [] } = reply;
+  if (warnings.length > 0) await formDialog({ title: 'Price assigned', body: warnings.map(paragraph), submit: 'OK', run: async () => {} });
+  return reply;
+}
 
 async function create() {
   const prices = await priceChoices();

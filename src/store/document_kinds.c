@@ -714,6 +714,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_WHOLE_STORE,
 		.removal = DOC_REMOVAL_DELETE,
 	},
+	[DOCUMENT_CANCELLED_MONTH] = {
+		.name = "cancelled_month",
+		.purpose = "A closed month whose invoice was cancelled and not issued again. The document expires after 93 days.",
+		.scope = "`all`",
+		.key = "owner, a space and the month",
+		.fields = no_fields,
+		.owner = DOC_OWNER_KEY_PREFIX,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
 	[DOCUMENT_OPEN_INVOICE] = {
 		.name = "open_invoice",
 		.purpose = "The queue entry of an invoice that still needs work.",

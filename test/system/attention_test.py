@@ -694,6 +694,16 @@ class Money(WithBilling):
         for month in {today[:7], time.strftime("%Y-%m", time.gmtime(time.time() + 16 * DAY))}:
             self.as_printed(OWNER="acme", MONTH=month, code=1)
 
+    def months_cancelled(self):
+        p = self.tenant()
+        p.cli("price", "set", "default", "--currency=USD", "--rate=0", "--minimum=5", "--effective=2020-01-01")
+        ask(p, "account", "set", "--start", "2020-01-01")
+        ask(p, "invoice", "issue", "--period", "2020-01")
+        ask(p, "invoice", "void", "1")
+        yield "2020-01"
+        self.assertNotIn("months_cancelled", items(p, self.key))
+        self.as_printed(OWNER="acme", MONTH="2020-01")
+
     def mail_failing(self):
         smtp = MailServer(self)
         options = {"mail_url": f"smtp://{USER.replace('@', '%40')}@127.0.0.1:{smtp.port}", "mail_from": SENDER}

@@ -5,6 +5,7 @@ usage: last_mile_test.py AtStripe|Unbilled
 """
 
 import json
+import re
 
 import servers
 from charging_test import Shop
@@ -88,7 +89,7 @@ class AtStripe(Items):
         stays(lambda: receiver.types().count("invoice.issued") == 3, "none is announced again", 1)
 
     def test_a_refund_that_fails_becomes_credit(self):
-        self.start(billing_check="50ms")
+        self.start(billing_check="100ms")
         invoice, theirs = self.sent(10)
         theirs["refunds"] = [{"id": "re_1", "amount": 1000, "status": "succeeded"}]
         self.stripe.pay(theirs)
@@ -97,6 +98,41 @@ class AtStripe(Items):
         until(lambda: [b["credit"] for b in self.account()["balances"]] == ["10.00"], "the money is owed again")
         amounts = sorted(payment["amount"] for payment in ask(self.p, "payment", "ls"))
         self.assertEqual(amounts, ["-10.00", "10.00", "10.00"])
+
+
+class Unbilled(Items):
+    def test_a_missing_address_and_a_wrong_key(self):
+        p = self.start()
+        self.price(10, "evm")
+        self.assertIn("--payer", p.cli("price", "assign", "default", "--owner", "acme").stderr)
+        self.price(10, "stripe")
+        self.assertIn("--email", p.cli("price", "assign", "default", "--owner", "acme").stderr)
+        ask(p, "invoice", "issue")
+        self.await_item("invoices_failing", "email address")
+        p.secrets["PINFOLD_BILLING_STRIPE_KEY"] = "sk_test_wrong"
+        self.move_to(self.day)
+        ask(p, "account", "set", "--email", "a@example.org")
+        self.await_item("invoices_failing", "Invalid API Key")
+        self.assertNotIn("Warning", p.cli("price", "assign", "default", "--owner", "acme").stderr)
+
+    def test_a_month_with_two_currencies_and_a_cancelled_one(self):
+        p = self.start("2031-01-20")
+        self.price(1)
+        p.cli("price", "set", "euro", "--currency", "EUR", "--rate", "1")
+        self.assertNotIn("Warning", p.cli("price", "assign", "euro", "--owner", "new").stderr)
+        ask(p, "account", "set", "--start", "2031-01-01")
+        warning = p.cli("price", "assign", "euro", "--owner", "acme").stderr
+        self.move_to("2031-02-01")
+        self.await_item("invoices_failing", "another currency")
+        for command in re.findall("`pinfold (.*?)`", warning):
+            self.assertNotIn("Warning", p.cli(*command.split()).stderr)
+        self.move_to(self.day)
+        until(lambda: [i.get("serial") for i in ask(p, "invoice", "ls")] == [1], "January is invoiced")
+        ask(p, "invoice", "credit", "1")
+        self.await_item("months_cancelled", "2031-01")
+        [again] = ask(p, "invoice", "issue", "--period", "2031-01")
+        self.assertEqual(again["total"], "31.00")
+        self.await_end("months_cancelled")
 
 
 if __name__ == "__main__":

@@ -64,7 +64,7 @@ foreach name, t : {
   'billing_faults': ['billing_faults_test.py', ['Removal', 'Charges', 'Collection'], ['once', 'full']],
   'books': ['books_test.py', ['Usage', 'Corrections'], ['more']],
   'books_providers': ['books_test.py', ['Served', 'StripeAmounts', 'Transfers', 'Notices'], ['once', 'full']],
-  'last_mile': ['last_mile_test.py', ['AtStripe'], ['once', 'more']],
+  'last_mile': ['last_mile_test.py', ['AtStripe', 'Unbilled'], ['once', 'more']],
   'mail': ['mail_test.py', ['Mail'], ['once', 'full']],
   'billing_mix': ['billing_mix_test.py', ['Mix'], ['once', 'full']],
   'billing_cluster': ['billing_cluster_test.py', ['TwoServers', 'Upgrading', 'Removal'], ['once', 'full']],

@@ -51,7 +51,7 @@ BELOW = {  # folder: what it may include besides itself
     "service": SERVICE,
     "service/access": PLANNING,
     "service/audit": PLANNING,
-    "service/billing": PLANNING,
+    "service/billing": f"{PLANNING} service/webhooks",
     "service/follows": f"{PLANNING} service/access service/audit service/pins service/webhooks",
     "service/pins": PLANNING,
     "service/webhooks": PLANNING,

@@ -311,10 +311,22 @@ enum exit_code cmd_price_ls(struct invocation *in)
 	return run(in, "GET", "/v1/prices", NULL, show_prices);
 }
 
+static enum exit_code show_warnings(struct client *client UNUSED, const json_t *reply)
+{
+	const json_t *warnings = json_object_get(reply, "warnings");
+
+	for (size_t i = 0; i < json_array_size(warnings); i++)
+		if (json_is_string(json_array_get(warnings, i)))
+			fprintf(stderr, "Warning: %s\n",
+				json_string_value(json_array_get(warnings, i)));
+	return EXIT_DONE;
+}
+
 enum exit_code cmd_price_assign(struct invocation *in)
 {
-	return billing_call(in, (struct billing_call){ "POST", "/v1/prices/{}/assign",
-						       .creates_owner = true });
+	return billing_call(in,
+			    (struct billing_call){ "POST", "/v1/prices/{}/assign",
+						   .show = show_warnings, .creates_owner = true });
 }
 
 enum exit_code cmd_price_rm(struct invocation *in)

@@ -43,12 +43,32 @@ static bool add_gap(void *ctx, struct doc_name name, const json_t *body, bool *g
 	return true;
 }
 
+static bool add_cancelled(void *ctx, struct doc_name name, const json_t *body UNUSED,
+			  bool *go_on UNUSED, struct err *err UNUSED)
+{
+	struct check_step *step = ctx;
+	struct slice period = name.key;
+	const struct slice owner = slice_cut(&period, ' ');
+
+	step->reads++;
+	findings_add_subject(
+		step->found, ATTENTION_MONTHS_CANCELLED,
+		(struct subject){ .type = SUBJECT_OWNER,
+				  .id = owner,
+				  .detail = period,
+				  .remedy = SLICE_LIT("If you have waived the month, this ends by "
+						      "itself after three months.") });
+	return true;
+}
+
 bool check_unbilled(struct check_step *step, struct err *err)
 {
 	const bool ok = documents_walk(&step->docs, unbilled_name(SLICE_LIT(""), "", step->mem),
-				       add_gap, step, err);
+				       add_gap, step, err) &&
+			documents_walk(&step->docs, cancelled_name(SLICE_LIT(""), "", step->mem),
+				       add_cancelled, step, err);
 
-	step->reads = 1 + step->reads / ROWS_PER_READ;
+	step->reads = 2 + step->reads / ROWS_PER_READ;
 	return ok;
 }
 

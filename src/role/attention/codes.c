@@ -320,6 +320,14 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.command = "pinfold invoice issue --owner OWNER --period MONTH",
 		.needs_admin = true,
 	},
+	[ATTENTION_MONTHS_CANCELLED] = {
+		.name = "months_cancelled",
+		.severity = SEVERITY_WARNING,
+		.one = "closed month of an owner was cancelled and is not invoiced again.",
+		.many = "closed months of owners were cancelled and are not invoiced again.",
+		.command = "pinfold invoice issue --owner OWNER --period MONTH",
+		.needs_admin = true,
+	},
 	[ATTENTION_INVOICES_FAILING] = {
 		.name = "invoices_failing",
 		.severity = SEVERITY_WARNING,

@@ -10,6 +10,7 @@
 #include "role/billing/matching.h"
 #include "role/billing/stripe_customer.h"
 #include "service/billing/accounts.h"
+#include "service/billing/issuing.h"
 #include "service/recovery.h"
 #include "service/webhooks/queue.h"
 
@@ -44,8 +45,8 @@ static const char *cause_of(const struct invoice *inv, size_t event, struct aren
 }
 
 /* Queues a webhook message for each state that has none yet. */
-static bool announce(const struct billing_role *role, const struct invoice *inv, struct arena *mem,
-		     struct err *err)
+static bool announce(const struct billing_role *role, const struct ledger *ledger,
+		     const struct invoice *inv, struct arena *mem, struct err *err)
 {
 	const struct documents *docs = &role->docs;
 	CLEANUP(json_decref) json_t *view = NULL;
@@ -57,7 +58,8 @@ static bool announce(const struct billing_role *role, const struct invoice *inv,
 	view = invoice_view(inv, clock_wall_us(docs->clock) / US_PER_DAY, false);
 	if (inv->n_history > 1) /* its issuer has published the first state */
 		role->invoice_changed(role->ctx, inv);
-	if (!endpoints_for(docs, owner, mem, &endpoints, err))
+	if (!issuing_note_cancelled(docs, ledger, inv, err) ||
+	    !endpoints_for(docs, owner, mem, &endpoints, err))
 		return false;
 	for (size_t i = (size_t)inv->announced; i < inv->n_history; i++) {
 		const struct webhook_event event = { .owner = owner,
@@ -147,7 +149,7 @@ static bool advance(const struct billing_role *role, struct following *f,
 			entry->wait_us = -1;
 		return true;
 	}
-	if (!announce(role, f->change.invoice, mem, err) ||
+	if (!announce(role, &f->change.ledger, f->change.invoice, mem, err) ||
 	    !collection_review(role, &collection, err))
 		return false;
 	entry->wait_us = collection.more ? 0 : next_visit_us(role, f);

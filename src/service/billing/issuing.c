@@ -174,8 +174,14 @@ bool issuing_next(const struct documents *docs, struct issuing *is, struct arena
 
 	is->invoice = NULL;
 	is->why_not = NULL;
-	if (is->mode != ISSUE_AT_CLOSE)
+	if (is->mode == ISSUE_PREVIEW)
 		return next(docs, is, mem, err);
+	if (is->mode == ISSUE_NOW)
+		return next(docs, is, mem, err) &&
+		       (is->invoice ||
+			cancelled_set(docs, is->owner,
+				      arena_printf(mem, "%.7s", day_text(is->month.first, mem)),
+				      false, err));
 	if (!documents_get(docs, name, &closed, err))
 		return false;
 	if (closed) {
@@ -210,4 +216,39 @@ bool issuing_add_drafts(const struct documents *docs, struct slice owner, struct
 		ledger->at = all;
 	}
 	return true;
+}
+
+static bool has_cancellation(const struct ledger *ledger, const char *period)
+{
+	for (const struct invoice *inv = ledger->at; inv < ledger->at + ledger->n; inv++) {
+		const bool is_correction = inv->kind == KIND_CREDIT_NOTE && !inv->is_discount;
+
+		if (!strcmp(inv->period, period) &&
+		    (is_correction || inv->standing.status == INVOICE_VOID))
+			return true;
+	}
+	return false;
+}
+
+bool issuing_note_cancelled(const struct documents *docs, const struct ledger *ledger,
+			    const struct invoice *inv, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *metering = NULL, *closed = NULL;
+	struct issuing is = { .owner = slice_str(inv->owner), .mode = ISSUE_PREVIEW };
+	int64_t day;
+
+	if (!has_cancellation(ledger, inv->period) ||
+	    !day_parse(slice_str(arena_printf(mem, "%s-01", inv->period)), "period", &day, err))
+		return true;
+	is.month = month_of(day);
+	if (!documents_get(docs, metering_name(), &metering, err) ||
+	    !documents_get(docs, closed_name(is.owner, is.month, mem), &closed, err))
+		return false;
+	if (!closed && day >= doc_int(metering, "open_month"))
+		return true; /* the monthly run will bill it */
+	if (!next(docs, &is, mem, err))
+		return err->code == ERR_INVALID &&
+		       cancelled_set(docs, is.owner, inv->period, true, err);
+	return cancelled_set(docs, is.owner, inv->period, is.invoice && is.invoice->net > 0, err);
 }

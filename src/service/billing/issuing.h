@@ -43,3 +43,7 @@ bool issuing_store(const struct documents *docs, struct invoice *invoice, struct
  * ledger is then only good for showing. */
 bool issuing_add_drafts(const struct documents *docs, struct slice owner, struct ledger *ledger,
 			struct arena *mem, struct err *err) MUST_CHECK;
+
+/* After a change of this invoice: records whether a cancellation has left its closed month unbilled. */
+bool issuing_note_cancelled(const struct documents *docs, const struct ledger *ledger,
+			    const struct invoice *invoice, struct err *err) MUST_CHECK;

@@ -6,6 +6,7 @@
 #include "service/billing/accounts.h"
 #include "service/billing/balances.h"
 #include "service/traffic.h"
+#include "service/webhooks/endpoints.h"
 #include "store/upgrade_state.h"
 
 static struct doc_name price_name(struct slice name)
@@ -552,5 +553,74 @@ bool prices_traffic_cap(const struct documents *docs, struct slice owner, int64_
 	if (names_traffic(version) && !price_read(version, &price, err))
 		return false;
 	*out = price.traffic.rate > 0 ? price.traffic.cap : 0;
+	return true;
+}
+
+/* The last charged day of the month before `day` whose price has another currency; 0 if there is none. */
+static int64_t day_in_other_currency(const struct tariff *t, const struct account *account,
+				     const struct price *price, int64_t day)
+{
+	const int64_t start = account->start ? account->start : account->opened;
+
+	if (account->end && account->end < day)
+		return 0;
+	for (int64_t earlier = day - 1; earlier >= month_of(day).first && earlier >= start;
+	     earlier--) {
+		const json_t *value = resolve(t, earlier, &(size_t){ 0 });
+		struct price other;
+		struct err ignored;
+
+		if (value && price_read(value, &other, &ignored) &&
+		    !price_same_currency(&other, price))
+			return earlier;
+	}
+	return 0;
+}
+
+bool prices_warn(const struct documents *docs, struct slice owner, int64_t day, json_t *warnings,
+		 struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(tariff) struct tariff tariff = { 0 };
+	const char *name = (const char *)arena_copy(mem, owner).ptr;
+	struct account account;
+	struct webhook *mail;
+	const json_t *value;
+	struct price price;
+	bool needs_email;
+	int64_t other;
+
+	if (!read_tariff(docs, owner, mem, &tariff, err) ||
+	    !accounts_open(docs, owner, false, mem, &account, err) ||
+	    !endpoints_get(docs, SLICE_LIT(WEBHOOK_MAIL), mem, &mail, err))
+		return false;
+	value = resolve(&tariff, day, &(size_t){ 0 });
+	if (!value || account.exempt == EXEMPT_YES)
+		return true;
+	if (!price_read(value, &price, err))
+		return false;
+	other = day_in_other_currency(&tariff, &account, &price, day);
+	if (other)
+		json_array_append_new(
+			warnings,
+			json_sprintf("%.7s now has two currencies and cannot be invoiced. To "
+				     "change with the next month, run `pinfold price assign %s "
+				     "--owner %s --effective %s` and `pinfold price assign %s "
+				     "--owner %s --effective %s`.",
+				     day_text(day, mem), assignment_on(&tariff, other)->name, name,
+				     day_text(day, mem), assignment_on(&tariff, day)->name, name,
+				     day_text(month_of(day).end, mem)));
+	needs_email = mail || (slice_eq_str(price.provider, "stripe") && !*account.stripe_customer);
+	if (needs_email && !*account.email)
+		json_array_append_new(
+			warnings,
+			json_sprintf("Invoices cannot be sent without an e-mail address. Run "
+				     "`pinfold account set --owner %s --email ADDRESS`.",
+				     name));
+	if (slice_eq_str(price.provider, "evm") && !*account.payer)
+		json_array_append_new(
+			warnings, json_sprintf("Payments cannot be requested without a payer. Run "
+					       "`pinfold account set --owner %s --payer ADDRESS`.",
+					       name));
 	return true;
 }

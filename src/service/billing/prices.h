@@ -55,3 +55,8 @@ bool prices_record_fill(const struct documents *docs, bool *done, struct err *er
 bool prices_charge(const struct documents *docs, struct month month, const struct account *account,
 		   struct invoice *invoice, bool *priced, struct unbilled *gap, struct arena *mem,
 		   struct err *err) MUST_CHECK;
+
+/* Appends to the array `warnings` a text for each reason why the price that the owner has from `day` on cannot be
+ * invoiced or collected. */
+bool prices_warn(const struct documents *docs, struct slice owner, int64_t day, json_t *warnings,
+		 struct err *err) MUST_CHECK;

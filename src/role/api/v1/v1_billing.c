@@ -295,6 +295,7 @@ bool v1_remove_price(struct call *c, struct err *err)
 
 bool v1_assign_price(struct call *c, struct err *err)
 {
+	CLEANUP(json_decref) json_t *warnings = json_array();
 	int64_t day = usage_today(DOCS(c));
 
 	if (!is_seller(c))
@@ -304,5 +305,7 @@ bool v1_assign_price(struct call *c, struct err *err)
 		return false;
 	c->target = arena_printf(c->mem, "%.*s from %s", SLICE_FMT(c->params[0]),
 				 day_text(day, c->mem));
-	return reply_new(c, json_pack("{ss}", "effective", day_text(day, c->mem)));
+	return prices_warn(DOCS(c), c->owner, day, warnings, err) &&
+	       reply_new(c, json_pack("{sssO}", "effective", day_text(day, c->mem), "warnings",
+				      warnings));
 }
