@@ -11,7 +11,8 @@
 
 static const enum document_kind other_kinds[] = {
 	DOCUMENT_OPEN_INVOICE,       DOCUMENT_UNBILLED_USAGE, DOCUMENT_EVM_TRANSFER,
-	DOCUMENT_UNMATCHED_TRANSFER, DOCUMENT_WEBHOOK,        DOCUMENT_WEBHOOK_QUEUE
+	DOCUMENT_UNMATCHED_TRANSFER, DOCUMENT_WEBHOOK,        DOCUMENT_WEBHOOK_QUEUE,
+	DOCUMENT_UNDELIVERED_MAIL
 };
 
 static void try_table(enum document_kind kind, const json_t *body, struct arena *mem)

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/arena.h"
+#include "base/clock.h"
 #include "base/err.h"
 
 struct smtp_server {
@@ -17,7 +18,7 @@ struct smtp_server {
 
 struct smtp_message {          /* texts are UTF-8, and may come from users */
 	const char *id;        /* letters, digits and '_'; the same for each attempt */
-	const char *to;        /* a plain address */
+	const char *to;        /* a plain address, which the caller has checked */
 	const char *from_name; /* may be empty */
 	const char *subject, *text;
 	const char *html_name; /* of an attached page, in plain ASCII; NULL: there is none */
@@ -26,14 +27,22 @@ struct smtp_message {          /* texts are UTF-8, and may come from users */
 
 enum smtp_outcome {
 	SMTP_ACCEPTED,
-	SMTP_REFUSED,  /* the recipient's address is wrong, and a retry will not help */
-	SMTP_DEFERRED, /* the server takes no mail for this recipient now, or by its policy */
-	SMTP_FAILED,   /* the server, the connection or the credentials have failed */
+	SMTP_REFUSED,     /* the recipient's address is wrong, and a retry will not help */
+	SMTP_DEFERRED,    /* the server does not take this message now, or by its policy */
+	SMTP_UNCONFIRMED, /* it got the body and did not answer, so the message may arrive */
+	SMTP_FAILED,      /* the server, the connection or the credentials have failed */
+};
+
+struct smtp_patience { /* a server may take minutes for each answer (RFC 5321) */
+	struct clock *clock;
+	/* Called at least once a second.  False gives up. */
+	bool (*goes_on)(void *ctx, int64_t elapsed_us);
+	void *ctx;
 };
 
 /* *status is the server's last reply code, or 0.  *why is set unless the message was accepted. */
 enum smtp_outcome smtp_send(const struct smtp_server *server, const struct smtp_message *message,
-			    int64_t timeout_us, long *status, struct err *why);
+			    const struct smtp_patience *patience, long *status, struct err *why);
 
 /* The URL without its user name, for people. */
 const char *smtp_server_name(const struct smtp_server *server, struct arena *mem);

@@ -49,7 +49,22 @@ const struct field webhook_queue_fields[] = {
 	FIELD("receipt", field_text, receipt,
 	      "The owner under which a `receipt` is stored once the message is accepted."),
 	FIELD("attempt", field_int, attempt, "The number of attempts so far."),
+	FIELD("unconfirmed", field_int, unconfirmed,
+	      "The attempts whose body the mail server got without answering."),
 	FIELD("due", field_int, due, "The time of the next attempt."),
+	{ NULL },
+};
+#undef RECORD
+
+#define RECORD struct undelivered_mail
+const struct field undelivered_mail_fields[] = {
+	FIELD("message", field_object, message, "The message, as in `webhook_queue`.",
+	      .flags = FIELD_REQUIRED, .fields = webhook_queue_fields),
+	FIELD("address", field_text, address, "The account's e-mail address at the last attempt."),
+	FIELD("subject", field_text, subject, "The subject line."),
+	FIELD("reason", field_text, reason, "Why it was not delivered."),
+	FIELD("at", field_int, at_us, "The time of the last attempt.", .max = TIME_TEXT_END - 1),
+	FIELD("queued", field_flag, is_queued, "True if another attempt follows."),
 	{ NULL },
 };
 #undef RECORD

@@ -24,10 +24,19 @@ struct webhook_message {
 	json_t *payload;     /* borrowed */
 	const char *receipt; /* the owner under which its acceptance is recorded; "": it is not */
 	int64_t attempt, due;
+	int64_t unconfirmed; /* attempts whose body the mail server got without answering */
 };
 
-/* The stored fields of both. */
-extern const struct field webhook_fields[], webhook_queue_fields[];
+struct undelivered_mail { /* an invoice or a notice of debt */
+	struct webhook_message message;
+	const char *address; /* that the account had; it may be empty */
+	const char *subject, *reason;
+	int64_t at_us;  /* of the last attempt */
+	bool is_queued; /* another attempt follows */
+};
+
+/* The stored fields of each. */
+extern const struct field webhook_fields[], webhook_queue_fields[], undelivered_mail_fields[];
 
 /* Texts are copied into `mem`.  Fails with ERR_CORRUPT. */
 bool webhook_decode(const json_t *body, struct arena *mem, struct webhook *out,

@@ -38,6 +38,7 @@ service = declare_dependency(
     'billing/traffic_cap.c',
     'billing/transfers.c',
     'billing/unbilled.c',
+    'billing/undelivered.c',
     'billing/usage.c',
     'bindings.c',
     'deny.c',

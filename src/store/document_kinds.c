@@ -869,6 +869,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_WHOLE_STORE,
 		.removal = DOC_REMOVAL_DELETE,
 	},
+	[DOCUMENT_UNDELIVERED_MAIL] = {
+		.name = "undelivered_mail",
+		.purpose = "An invoice, or the latest notice of debt, that has not reached its owner by e-mail.",
+		.scope = "`all`",
+		.key = "owner, a space and the invoice number, or `notice`",
+		.fields = undelivered_mail_fields,
+		.owner = DOC_OWNER_KEY_PREFIX,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
 	[DOCUMENT_WEBHOOK_EXPIRY] = {
 		.name = "webhook_expiry",
 		.purpose = "The progress of the `pin.expiring` notices.",

@@ -656,6 +656,13 @@ def node_scenarios(**checks):
 
 
 class WithBilling(Installation):
+    def with_mail(self):
+        smtp = MailServer(self)
+        options = {"mail_url": f"smtp://{USER.replace('@', '%40')}@127.0.0.1:{smtp.port}", "mail_from": SENDER}
+        options["billing_ca_file"] = str(smtp.certificate)
+        p = self.tenant(prepare=lambda p: p.up_env.update(PINFOLD_MAIL_PASSWORD=PASSWORD), **options)
+        return p, smtp
+
     def transfer_from_a_stranger(self, units):
         chain = FakeChain(self)
         options = {"billing_evm_recipient": SHOP, "billing_evm_tokens": f"USDC={TOKEN}"}
@@ -704,11 +711,21 @@ class Money(WithBilling):
         self.assertNotIn("months_cancelled", items(p, self.key))
         self.as_printed(OWNER="acme", MONTH="2020-01")
 
+    def mail_undelivered(self, prepare=lambda p: None):
+        p, smtp = self.with_mail()
+        smtp.start()
+        prepare(p)
+        issue(p, "acme", "manual")
+        yield "no e-mail address"
+        self.assertEqual(len(items(p).keys() & {"mail_undelivered", "owners_without_email"}), 1)
+        self.as_printed(OWNER="acme", ADDRESS="a@example.org")
+        smtp.await_one("Invoice 1")
+
+    def owners_without_email(self):
+        yield from self.mail_undelivered(lambda p: p.cli("webhook", "add", Receiver(self).url, "--all-owners"))
+
     def mail_failing(self):
-        smtp = MailServer(self)
-        options = {"mail_url": f"smtp://{USER.replace('@', '%40')}@127.0.0.1:{smtp.port}", "mail_from": SENDER}
-        options["billing_ca_file"] = str(smtp.certificate)
-        p = self.tenant(prepare=lambda p: p.up_env.update(PINFOLD_MAIL_PASSWORD=PASSWORD), **options)
+        p, smtp = self.with_mail()
         ask(p, "account", "set", "--email", "a@example.org")
         issue(p, "acme", "manual")
         yield "mail server"

@@ -14,6 +14,7 @@ import sys
 import servers
 from charging_test import Shop
 from payments import Providers, ask, await_payment
+from restore_test import back_up, restore
 from servers import cid_of, stays, until
 
 USER, PASSWORD, SENDER = "shop@example.org", "correct horse", "billing@example.org"
@@ -56,7 +57,7 @@ def text_of(message):
     return message.get_body(("plain",)).get_content()
 
 
-class Mail(Shop):
+class MailShop(Shop):
     def start(self, day="2031-01-31", **options):
         self.smtp = MailServer(self)
         self.smtp.start()
@@ -72,6 +73,63 @@ class Mail(Shop):
     def log(self):
         return self.p.ask("GET", "/v1/webhooks/mail/log", all_owners="true", since="720h").json["attempts"]
 
+    def issue_to(self, address, owner="acme"):
+        self.price(10)
+        ask(self.p, "account", "set", "--email", address, owner=owner)
+        ask(self.p, "invoice", "issue", owner=owner)
+
+
+class Delivery(MailShop):
+    def test_a_denied_relay_holds_the_removal_until_the_address_is_cleared(self):
+        p = self.start("2031-01-01", **self.REMOVAL)
+        p.pin(cid_of("a"), p.owner_key("acme"))
+        self.issue_to("relay@example.org")
+        self.pass_days(11, "acme")
+        self.assertIn("550 relay not permitted", self.await_attention("mail_undelivered")["affected"][0]["detail"])
+        self.assertTrue(self.account()["notice_waits"] and ask(p, "pin", "ls"))
+        ask(p, "account", "set", "--email", "")
+        self.pass_days(1, "acme")
+        until(lambda: not self.account().get("notice_waits"), "the days of the notice count")
+
+    def test_a_refused_invoice_goes_to_the_next_address(self):
+        p = self.start()
+        p.cli("seller", "set", "--name", "Müller & Söhne Speichergesellschaft mbH")
+        self.issue_to("nobody@example.org")
+        remedy = self.await_attention("mail_undelivered")["affected"][0]["remedy"]
+        p.cli(*re.search("`pinfold (.*?)`", remedy)[1].split())
+        until(lambda: [attempt["result"] for attempt in self.log()] == ["refused"] * 2, "it is refused again")
+        self.assertIn("ASCII", p.cli("account", "set", "--owner=acme", "--email=jörg@example.org", code=1).stderr)
+        ask(p, "account", "set", "--email", "ap@müller.example")
+        mail = self.smtp.await_one("Invoice 1")
+        self.assertEqual(mail["X-RcptTo"], "ap@xn--mller-kva.example")
+        self.assertIn(".", mail["X-Helo"])
+        [stored] = (self.smtp.dir / "mail/new").glob("*")
+        self.assertLessEqual(max(len(line) for line in stored.read_text().splitlines() if "=?" in line), 76)
+        until(lambda: not self.attention("mail_undelivered"), "the item has ended")
+
+    def test_a_slow_server_gets_one_copy_and_a_mute_one_three(self):
+        self.start(webhooks_timeout="1s")
+        self.issue_to("slow@example.org")
+        self.issue_to("mute@example.org", "other")
+        until(lambda: {"delivered", "abandoned"} <= {attempt["result"] for attempt in self.log()}, "both have ended")
+        self.assertEqual([len(self.smtp.messages(f"Invoice {n}")) for n in (1, 2)], [1, 3])
+        self.assertEqual([s["id"] for s in self.await_attention("mail_undelivered")["affected"]], ["other"])
+
+    def test_an_invoice_after_a_restore_has_its_own_message_id(self):
+        p = self.start()
+        self.price(10)
+        back_up(p)
+        self.issue(10)
+        first = self.smtp.await_one("Invoice 1")
+        restore(p)
+        self.move_to(self.day)
+        p.cli("invoice", "reconcile")
+        p.cli("billing", "resume", "--yes", "--last-serial", "1")
+        self.issue(10)
+        self.assertNotEqual(self.smtp.await_one("Invoice 2")["Message-ID"], first["Message-ID"])
+
+
+class Mail(MailShop):
     def test_an_invoice_arrives_once_with_its_page_and_users_text_stays_text(self):
         p = self.start()
         p.cli("webhook", "test", "mail", "--all-owners")

@@ -65,6 +65,7 @@ foreach name, t : {
   'books': ['books_test.py', ['Usage', 'Corrections'], ['more']],
   'books_providers': ['books_test.py', ['Served', 'StripeAmounts', 'Transfers', 'Notices'], ['once', 'full']],
   'last_mile': ['last_mile_test.py', ['AtStripe', 'Unbilled'], ['once', 'more']],
+  'mail_delivery': ['mail_test.py', ['Delivery'], ['once', 'more']],
   'mail': ['mail_test.py', ['Mail'], ['once', 'full']],
   'billing_mix': ['billing_mix_test.py', ['Mix'], ['once', 'full']],
   'billing_cluster': ['billing_cluster_test.py', ['TwoServers', 'Upgrading', 'Removal'], ['once', 'full']],

@@ -63,7 +63,10 @@ check_fn check_holds, check_store, check_backlog;
 check_fn check_opt_outs;
 
 /* check_owners.c */
-check_fn check_owners, check_invoices, check_webhooks, check_mail, check_follows;
+check_fn check_owners, check_invoices, check_webhooks, check_follows;
+
+/* check_mail.c */
+check_fn check_mail;
 
 /* check_billing.c */
 check_fn check_unbilled, check_transfers;

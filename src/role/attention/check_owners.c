@@ -187,21 +187,6 @@ bool check_webhooks(struct check_step *step, struct err *err)
 	return true;
 }
 
-bool check_mail(struct check_step *step, struct err *err)
-{
-	struct webhook *mail;
-
-	step->reads++;
-	if (!endpoints_get(&step->docs, SLICE_LIT(WEBHOOK_MAIL), step->mem, &mail, err))
-		return false;
-	if (mail && *mail->failure)
-		findings_add_subject(step->found, ATTENTION_MAIL_FAILING,
-				     (struct subject){ .type = SUBJECT_WEBHOOK,
-						       .id = SLICE_LIT(WEBHOOK_MAIL),
-						       .detail = slice_str(mail->failure) });
-	return true;
-}
-
 /* ---- follows ---- */
 
 static void add_if_stuck(void *ctx, struct follow_ref ref, const struct follow_schedule *schedule)

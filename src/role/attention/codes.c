@@ -343,6 +343,14 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.command = "pinfold webhook log mail --all-owners",
 		.needs_admin = true,
 	},
+	[ATTENTION_MAIL_UNDELIVERED] = {
+		.name = "mail_undelivered",
+		.severity = SEVERITY_WARNING,
+		.one = "owner has not got an invoice or a notice by e-mail.",
+		.many = "owners have not got an invoice or a notice by e-mail.",
+		.command = "pinfold account set --owner OWNER --email ADDRESS",
+		.needs_admin = true,
+	},
 	[ATTENTION_NOTICES_WAITING] = {
 		.name = "final_notices_waiting",
 		.severity = SEVERITY_WARNING,
@@ -357,6 +365,14 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.one = "transfer of a negligible amount belongs to no invoice.",
 		.many = "transfers of negligible amounts belong to no invoice.",
 		.command = "pinfold payment dismiss dust",
+		.needs_admin = true,
+	},
+	[ATTENTION_OWNERS_WITHOUT_EMAIL] = {
+		.name = "owners_without_email",
+		.severity = SEVERITY_INFO,
+		.one = "owner has no e-mail address, so only your webhook gets its invoices and notices.",
+		.many = "owners have no e-mail address, so only your webhook gets their invoices and notices.",
+		.command = "pinfold account set --owner OWNER --email ADDRESS",
 		.needs_admin = true,
 	},
 	[ATTENTION_OWNERS_SUSPENDED] = {

@@ -5,7 +5,7 @@ role_attention = declare_dependency(
     'backlog.c',
     'check_billing.c',
     'check_gateway.c',
-    'check_jobs.c',
+    'check_jobs.c', 'check_mail.c',
     'check_nodes.c',
     'check_owners.c',
     'check_pins.c',

@@ -9,6 +9,7 @@
 #define ATTEMPTS_MAX 14
 #define ATTEMPTS_BAD 3 /* of one message, after which its endpoint is failing */
 #define RETRY_MAX_US (12 * US_PER_H)
+#define LEASE_MIN_US (4 * US_PER_S)
 #define TURN_US      US_PER_S /* after which the next endpoint gets its turn */
 
 struct progress {
@@ -125,6 +126,52 @@ static enum doc_step postpone(void *until_us, struct doc_edit *edit)
 	return DOC_PUT;
 }
 
+static enum doc_step count_unconfirmed(void *ctx UNUSED, struct doc_edit *edit)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct webhook_message message;
+	struct err damaged;
+
+	if (!edit->exists || !webhook_message_decode(edit->body, mem, &message, &damaged))
+		return DOC_KEEP;
+	message.unconfirmed++;
+	webhook_message_encode(&message, edit->body);
+	return DOC_PUT;
+}
+
+struct mail_lease {
+	const struct courier *courier;
+	struct doc_name name;
+	int64_t renew_at; /* us after the start of the attempt */
+};
+
+/* A mail server may take longer than the pause before a retry, when another server would send the message too. */
+static bool renew_lease(void *ctx, int64_t elapsed_us)
+{
+	struct mail_lease *lease = ctx;
+	const struct courier *c = lease->courier;
+	const int64_t span_us = c->retry_us > LEASE_MIN_US ? c->retry_us : LEASE_MIN_US;
+	int64_t until_us = clock_wall_us(c->docs.clock) + span_us;
+	struct err err;
+
+	if (elapsed_us >= lease->renew_at) {
+		lease->renew_at = elapsed_us + span_us / 2;
+		if (!documents_edit(&c->docs, lease->name, postpone, &until_us, &err))
+			log_err(LOG_WARN, &err, "an e-mail may be sent twice");
+	}
+	return !atomic_load(c->stopping) || elapsed_us < c->timeout_us;
+}
+
+static struct send_result mail(const struct courier *c, struct doc_name name,
+			       const struct webhook_message *message)
+{
+	struct mail_lease lease = { .courier = c, .name = name, .renew_at = US_PER_S };
+
+	return mailer_send(c, message,
+			   &(struct smtp_patience){
+				   .clock = c->docs.clock, .goes_on = renew_lease, .ctx = &lease });
+}
+
 static bool set_failure(void *why, struct webhook *endpoint, struct arena *mem UNUSED,
 			struct err *err UNUSED)
 {
@@ -167,7 +214,7 @@ static bool conclude(struct progress *p, struct doc_name name,
 	const bool gone = r->status == 410 && !is_mail;
 	/* A mail server's outage is the operator's to end, so mail waits until it expires. */
 	const bool exhausted = message->attempt >= ATTEMPTS_MAX && !gone && !is_mail;
-	const bool last = !failed || exhausted;
+	const bool last = !failed || exhausted || r->is_last;
 	int64_t until_us = clock_wall_us(docs->clock) + r->pause_us;
 
 	t->no_reply = failed && r->status == 0;
@@ -178,6 +225,8 @@ static bool conclude(struct progress *p, struct doc_name name,
 	if (!failed && !webhook_add_receipt(docs, t->endpoint, message, err))
 		return false;
 	if (r->pause_us > 0 && !documents_edit(docs, name, postpone, &until_us, err))
+		return false;
+	if (r->is_unconfirmed && !documents_edit(docs, name, count_unconfirmed, NULL, err))
 		return false;
 	if (r->outcome != SEND_NOT_NEEDED) {
 		const struct webhook_attempt attempt = { .status = r->status,
@@ -208,7 +257,7 @@ static bool deliver(struct progress *p, struct doc_name name, struct err *err)
 	/* What a message announces must not be lost in a crash after it. */
 	if (!store_sync(docs->store, store_mark(docs->store), err))
 		return false;
-	result = webhook_is_mail(t->endpoint) ? mailer_send(t->courier, &c.message)
+	result = webhook_is_mail(t->endpoint) ? mail(t->courier, name, &c.message)
 					      : post(t, &c.message);
 	return conclude(p, name, &c.message, &result, err);
 }

@@ -2,14 +2,17 @@
 
 #include <inttypes.h>
 
+#include "base/log.h"
+#include "billing/email_address.h"
 #include "billing/invoice_page.h"
 #include "billing/letters.h"
 #include "service/billing/accounts.h"
 #include "service/billing/invoices.h"
+#include "service/billing/undelivered.h"
 #include "service/billing/usage.h"
 
-#define DEFERRALS_MAX \
-	12 /* attempts, after which an address that is always deferred counts as refused */
+#define UNCONFIRMED_MAX 3 /* copies of one message that a customer may get */
+#define DEFERRALS_USUAL 5 /* attempts that greylisting may take */
 
 bool mailer_open(const struct courier *courier, struct err *err)
 {
@@ -100,7 +103,66 @@ static bool write_mail(const struct courier *courier, const struct webhook_messa
 	return true;
 }
 
-struct send_result mailer_send(const struct courier *courier, const struct webhook_message *message)
+static struct send_result send_mail(const struct courier *courier, struct smtp_message mail,
+				    const struct smtp_patience *patience, struct arena *mem)
+{
+	struct send_result r = { .outcome = SEND_FAILED };
+
+	if (!*mail.to) {
+		r.outcome = SEND_SKIPPED;
+		err_set(&r.why, ERR_INVALID, "the account has no e-mail address");
+		return r;
+	}
+	if (!email_address_parse(mail.to, mem, &mail.to, &r.why)) { /* an earlier release took it */
+		r.outcome = SEND_REFUSED;
+		return r;
+	}
+	/* Mail programs drop a repeated id, so another text needs another id. */
+	mail.id = doc_id_of(&courier->docs,
+			    arena_printf(mem, "%s %s %s", mail.id, mail.subject, mail.text), mem);
+	switch (smtp_send(&courier->mail, &mail, patience, &r.status, &r.why)) {
+	case SMTP_ACCEPTED:
+		r.outcome = SEND_ACCEPTED;
+		break;
+	case SMTP_REFUSED:
+		r.outcome = SEND_REFUSED;
+		break;
+	case SMTP_DEFERRED: /* it may be due to our setup, which must not end a notice */
+		break;
+	case SMTP_UNCONFIRMED:
+		r.is_unconfirmed = true;
+		break;
+	case SMTP_FAILED:
+		r.pause_us = courier->retry_us; /* the other messages would fail too */
+		break;
+	}
+	return r;
+}
+
+/* A message does not end undelivered without its record. */
+static void record_outcome(const struct documents *docs, const struct webhook_message *message,
+			   const struct smtp_message *mail, struct send_result *r)
+{
+	const struct undelivered_mail record = { .message = *message,
+						 .address = mail->to,
+						 .subject = mail->subject,
+						 .reason = r->why.text,
+						 .at_us = clock_wall_us(docs->clock),
+						 .is_queued =
+							 r->outcome == SEND_FAILED && !r->is_last };
+	const bool may_pass = r->status < 500 && message->attempt <= DEFERRALS_USUAL;
+	struct err err;
+
+	if (r->outcome == SEND_ACCEPTED) {
+		if (!undelivered_clear(docs, message, &err))
+			log_err(LOG_WARN, &err, "a delivered e-mail stays listed as undelivered");
+	} else if (!(record.is_queued && may_pass) && !undelivered_put(docs, &record, &err)) {
+		*r = (struct send_result){ .outcome = SEND_FAILED, .why = err };
+	}
+}
+
+struct send_result mailer_send(const struct courier *courier, const struct webhook_message *message,
+			       const struct smtp_patience *patience)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct smtp_message mail = { .id = message->id };
@@ -122,25 +184,8 @@ struct send_result mailer_send(const struct courier *courier, const struct webho
 		return r;
 	if (!mail.subject)
 		return (struct send_result){ .outcome = SEND_NOT_NEEDED };
-	if (!*mail.to) {
-		r.outcome = SEND_SKIPPED;
-		err_set(&r.why, ERR_INVALID, "the account has no e-mail address");
-		return r;
-	}
-	switch (smtp_send(&courier->mail, &mail, courier->timeout_us, &r.status, &r.why)) {
-	case SMTP_ACCEPTED:
-		r.outcome = SEND_ACCEPTED;
-		break;
-	case SMTP_REFUSED:
-		r.outcome = SEND_REFUSED;
-		break;
-	case SMTP_DEFERRED: /* a 5xx reply may be due to our setup, which must not end a notice */
-		if (r.status < 500 && message->attempt >= DEFERRALS_MAX)
-			r.outcome = SEND_REFUSED;
-		break;
-	case SMTP_FAILED:
-		r.pause_us = courier->retry_us; /* the other messages would fail too */
-		break;
-	}
+	r = send_mail(courier, mail, patience, mem);
+	r.is_last = r.is_unconfirmed && message->unconfirmed + 1 >= UNCONFIRMED_MAX;
+	record_outcome(&courier->docs, message, &mail, &r);
 	return r;
 }

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "service/billing/accounts.h"
+#include "service/billing/undelivered.h"
 #include "service/billing/usage.h"
 
 #define OWNER_PAGE 200
@@ -137,12 +138,16 @@ bool warnings_step(const struct warnings_run *run, struct err *err)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct pass p = { .run = run };
 	struct webhook *mail;
-	bool ok;
+	bool ok, queued;
 
 	if (!endpoints_get(run->docs, SLICE_LIT(WEBHOOK_MAIL), mem, &mail, err))
 		return false;
 	p.mail = mail;
 	ok = !mail || (count_lost(&p, err) && warn_owners(&p, err));
 	map_free(&p.lost);
-	return ok;
+	if (!ok || !undelivered_review(run->docs, SLICE_LIT(""), &queued, err))
+		return false;
+	if (queued)
+		run->queued(run->ctx, SLICE_LIT(""));
+	return true;
 }

@@ -156,6 +156,15 @@ bool webhook_log_trim(const struct documents *docs, const struct webhook *endpoi
 	return store_trim_events(docs->store, log_stream(endpoint, mem), before_us, err);
 }
 
+bool webhook_requeue(const struct documents *docs, const struct webhook *endpoint,
+		     struct webhook_message message, struct err *err)
+{
+	message.attempt = message.unconfirmed = message.due = 0;
+	if (webhook_is_mail(endpoint)) /* mail that has a receipt is not sent again */
+		message.receipt = "";
+	return enqueue(docs, endpoint, &message, err);
+}
+
 static void collect(const json_t *page, struct slice id, json_t *messages)
 {
 	for (size_t i = 0; i < json_array_size(page); i++) {
@@ -189,10 +198,7 @@ bool webhook_replay(const struct documents *docs, const struct webhook *endpoint
 
 		if (!webhook_message_decode(json_object_iter_value(it), mem, &message, err))
 			return false;
-		message.attempt = 0;
-		if (webhook_is_mail(endpoint)) /* mail that has a receipt is not sent again */
-			message.receipt = "";
-		if (!enqueue(docs, endpoint, &message, err))
+		if (!webhook_requeue(docs, endpoint, message, err))
 			return false;
 	}
 	return true;

@@ -61,6 +61,10 @@ bool webhook_log_read(const struct documents *docs, const struct webhook *endpoi
 bool webhook_log_trim(const struct documents *docs, const struct webhook *endpoint,
 		      int64_t before_us, struct err *err) MUST_CHECK;
 
+/* Queues a message again, as a new one. */
+bool webhook_requeue(const struct documents *docs, const struct webhook *endpoint,
+		     struct webhook_message message, struct err *err) MUST_CHECK;
+
 /* Queues logged messages again, once each: the one with `id`, or all from `from_us` on if `id` is
  * empty. */
 bool webhook_replay(const struct documents *docs, const struct webhook *endpoint, struct slice id,

@@ -5,6 +5,7 @@
 #include "service/billing/invoices.h"
 #include "service/billing/prices.h"
 #include "service/billing/removed_pins.h"
+#include "service/billing/undelivered.h"
 #include "service/webhooks/queue.h"
 
 #define REMOVED_PAGE 1000
@@ -154,13 +155,14 @@ bool v1_list_accounts(struct call *c, struct err *err)
 	       reply_new(c, TAKE(reply));
 }
 
-/* Open invoices may have been waiting for these details. */
+/* Open invoices and mail may have been waiting for these details. */
 static bool wake_invoices(struct call *c, struct err *err)
 {
 	const struct invoice_ref customer = { .owner = c->owner,
 					      .number = SLICE_LIT(OPEN_CUSTOMER) };
 	struct account account;
 	struct ledger ledger;
+	bool queued;
 
 	if (!invoices_read(DOCS(c), c->owner, c->mem, &ledger, err) ||
 	    !accounts_get(DOCS(c), c->owner, c->mem, &account, err))
@@ -172,6 +174,10 @@ static bool wake_invoices(struct call *c, struct err *err)
 		if (!open_invoices_wake(DOCS(c), invoice_ref_of(&ledger.at[i]), err))
 			return false;
 	call_invoice_changed(c, NULL);
+	if (!undelivered_review(DOCS(c), c->owner, &queued, err))
+		return false;
+	if (queued)
+		call_webhooks_queued(c);
 	return true;
 }
 
