@@ -134,3 +134,36 @@ struct invoice *credit_note_find(const struct ledger *l, const struct provider_n
 	}
 	return NULL;
 }
+
+static bool is_cancelled(const struct ledger *l, const struct invoice *inv)
+{
+	bool is_corrected = false;
+
+	for (const struct invoice *note = l->at; note < l->at + l->n; note++)
+		is_corrected |= !note->is_discount && !strcmp(note->credits, inv->number);
+	return inv->standing.status == INVOICE_VOID ||
+	       (is_corrected && credit_note_room(l, inv) == 0);
+}
+
+static bool is_replaced(const struct ledger *l, const char *label, struct arena *mem)
+{
+	for (const struct invoice *inv = l->at; inv < l->at + l->n; inv++)
+		if (strstr(arena_printf(mem, " %s,", inv->replaces),
+			   arena_printf(mem, " %s,", label)))
+			return true;
+	return false;
+}
+
+const char *ledger_to_replace(const struct ledger *l, const char *period, struct arena *mem)
+{
+	const char *list = "";
+
+	for (const struct invoice *inv = l->at; inv < l->at + l->n; inv++) {
+		if (inv->kind != KIND_INVOICE || strcmp(inv->period, period) != 0)
+			continue;
+		if (is_cancelled(l, inv) && !is_replaced(l, invoice_label(inv, mem), mem))
+			list = arena_printf(mem, "%s%s%s", list, *list ? ", " : "",
+					    invoice_label(inv, mem));
+	}
+	return list;
+}

@@ -19,6 +19,9 @@ struct credit_request {
 /* How much of an invoice's total no credit note of its month has taken yet. */
 __int128 credit_note_room(const struct ledger *ledger, const struct invoice *invoice);
 
+/* The text for `replaces` of a month's next invoice: those that are void or wholly corrected, and not replaced yet. */
+const char *ledger_to_replace(const struct ledger *ledger, const char *period, struct arena *mem);
+
 /* The tax within a positive amount, at the share that an invoice or credit note has. */
 __int128 credit_note_tax(const struct invoice *like, __int128 amount);
 

@@ -1,6 +1,7 @@
 #include "billing/invoice.h"
 
 #include <assert.h>
+#include <inttypes.h>
 
 #include "base/clock.h"
 
@@ -15,6 +16,7 @@ struct invoice invoice_blank(void)
 		.period = "",
 		.currency = "",
 		.credits = "",
+		.replaces = "",
 		.provider_note = "",
 		.decimals = 2,
 		.seller = { "", "", "" },
@@ -32,6 +34,11 @@ struct invoice invoice_blank(void)
 			     .units = "",
 			     .transaction = "" },
 	};
+}
+
+const char *invoice_label(const struct invoice *inv, struct arena *mem)
+{
+	return inv->serial ? arena_printf(mem, "%" PRId64, inv->serial) : inv->number;
 }
 
 /* A copy with room for one more. */

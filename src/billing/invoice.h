@@ -88,12 +88,13 @@ struct invoice_event {
 
 struct standing { /* derived by ledger_settle() */
 	enum invoice_status status;
-	__int128 paid;        /* its own payments */
-	__int128 credited;    /* by credit notes of its month */
-	__int128 from_credit; /* by the owner's credit */
-	__int128 balance;     /* still owed */
-	__int128 spare;       /* what it adds to the owner's credit */
-	__int128 given_back;  /* refunded beyond its surplus and credit notes */
+	__int128 paid;          /* its own payments */
+	__int128 credited;      /* by credit notes of its month */
+	__int128 from_credit;   /* by the owner's credit */
+	__int128 balance;       /* still owed */
+	__int128 spare;         /* what it adds to the owner's credit */
+	__int128 given_back;    /* refunded beyond its surplus and credit notes */
+	int64_t credits_serial; /* of a credit note: that of its invoice; 0: none */
 	int64_t noted_at; /* us: the last event of a credit note that its provider is to hear of */
 };
 
@@ -105,8 +106,10 @@ struct invoice {
 	bool written_off;
 	enum invoice_kind kind;
 	const char *credits; /* of a credit note: the number of its invoice */
-	bool is_discount;    /* of a credit note: the month is not billed this amount again */
-	bool for_provider;   /* of a credit note: its invoice's provider is to hear of it */
+	const char *
+		replaces; /* the labels of the cancelled invoices whose place it takes, with commas */
+	bool is_discount;  /* of a credit note: the month is not billed this amount again */
+	bool for_provider; /* of a credit note: its invoice's provider is to hear of it */
 	const char
 		*provider_note; /* of a credit note that was made at the provider: its id there */
 	int64_t date, due, decimals;
@@ -133,6 +136,9 @@ struct invoice {
 
 /* An invoice with empty texts. */
 struct invoice invoice_blank(void);
+
+/* What customers know it by: its serial, or its number if it has none. */
+const char *invoice_label(const struct invoice *invoice, struct arena *mem);
 
 /* Appends a line, and adds it to `net`. */
 void invoice_add_line(struct invoice *invoice, struct invoice_line line, struct arena *mem);

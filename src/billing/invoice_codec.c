@@ -125,6 +125,8 @@ const struct field invoice_fields[] = {
 	      .name_of = kind_name),
 	FIELD("credits", field_text, credits,
 	      "The number of the invoice that a credit note belongs to."),
+	FIELD("replaces", field_text, replaces,
+	      "The serials of the cancelled invoices whose place it takes, with commas."),
 	FIELD("discount", field_flag, is_discount,
 	      "True if the month is not billed a credit note's amount again."),
 	FIELD("for_provider", field_flag, for_provider,

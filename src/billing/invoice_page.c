@@ -29,11 +29,44 @@ const char *invoice_reference(const struct invoice *inv, struct arena *mem)
 	return arena_printf(mem, "%s/%s", inv->owner, inv->number);
 }
 
+const char *invoice_corrected(const struct invoice *note, struct arena *mem)
+{
+	return note->standing.credits_serial
+		       ? arena_printf(mem, "%" PRId64, note->standing.credits_serial)
+		       : note->credits;
+}
+
 static void add_row(struct page_rows *rows, const char *label, const char *value)
 {
 	assert(rows->n < ARRAY_LEN(rows->at));
 	if (*value)
 		rows->at[rows->n++] = (struct page_row){ .label = label, .value = value };
+}
+
+static const char *network_name(int64_t chain, struct arena *mem)
+{
+	static const struct {
+		int64_t chain;
+		const char *name;
+	} known[] = {
+		{ .chain = 1, .name = "Ethereum" },
+		{ .chain = 10, .name = "OP Mainnet" },
+		{ .chain = 56, .name = "BNB Smart Chain" },
+		{ .chain = 100, .name = "Gnosis" },
+		{ .chain = 137, .name = "Polygon" },
+		{ .chain = 314, .name = "Filecoin" },
+		{ .chain = 8453, .name = "Base" },
+		{ .chain = 31337, .name = "Local test network" },
+		{ .chain = 42161, .name = "Arbitrum One" },
+		{ .chain = 43114, .name = "Avalanche C-Chain" },
+		{ .chain = 314159, .name = "Filecoin Calibration test network" },
+		{ .chain = 11155111, .name = "Sepolia test network" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(known); i++)
+		if (known[i].chain == chain)
+			return arena_printf(mem, "%s (chain ID %" PRId64 ")", known[i].name, chain);
+	return arena_printf(mem, "The Ethereum-compatible network with chain ID %" PRId64, chain);
 }
 
 /* The wallet link starts with the token's contract, which must not be taken for the recipient. */
@@ -45,7 +78,7 @@ static void add_chain_rows(struct page_rows *rows, const struct invoice *inv, st
 	add_row(rows, "Amount",
 		arena_printf(mem, "%s %s", amount_text(inv->standing.balance, inv->decimals, mem),
 			     inv->currency));
-	add_row(rows, "Network", arena_printf(mem, "EVM chain %" PRId64, r->chain));
+	add_row(rows, "Network", network_name(r->chain, mem));
 	add_row(rows, "Token",
 		*r->token ? arena_printf(mem, "%s, contract %s (do not send to it)", inv->currency,
 					 r->token)
@@ -127,8 +160,10 @@ static void write_facts(const struct page *p)
 	if (inv->serial)
 		around(p, "<tr><th>Serial number<td>", invoice_reference(inv, p->mem), "");
 	around(p, "<tr><th>Account<td>", inv->owner, "");
-	around(p, "<tr><th>Number in account<td>", inv->number, "");
-	around(p, "<tr><th>Corrects invoice<td>", inv->credits, "");
+	if (!inv->serial)
+		around(p, "<tr><th>Number in account<td>", inv->number, "");
+	around(p, "<tr><th>Corrects invoice<td>", invoice_corrected(inv, p->mem), "");
+	around(p, "<tr><th>Replaces invoice<td>", inv->replaces, "");
 	around(p, "<tr><th>Date<td>", date_of(p, inv->date), "");
 	around(p, "<tr><th>Period<td>", inv->period, "");
 	if (inv->kind == KIND_INVOICE)

@@ -13,6 +13,9 @@ void invoice_page_write_article(const struct invoice *invoice, int64_t today, st
 /* What a customer quotes; no other invoice has it. */
 const char *invoice_reference(const struct invoice *invoice, struct arena *mem);
 
+/* The label of the invoice that a credit note corrects; "" for an invoice. */
+const char *invoice_corrected(const struct invoice *note, struct arena *mem);
+
 struct page_rows {
 	struct page_row {
 		const char *label, *value;

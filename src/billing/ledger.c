@@ -72,6 +72,7 @@ static void apply_note(const struct ledger *l, struct invoice *note)
 	const bool is_at_provider = note->for_provider || *note->provider_note;
 	struct invoice *own = ledger_find(l, slice_str(note->credits));
 
+	note->standing.credits_serial = own ? own->serial : 0;
 	if (own && own < note && same_month(own, note))
 		own->standing.credited += offset(&own->standing.balance, &note->standing.spare);
 	if (own && is_at_provider && note->n_history > 0)
@@ -216,10 +217,11 @@ bool ledger_complete(const struct ledger *l, struct invoice *next, struct arena 
 			charges = amount_add(charges, inv->net);
 		else
 			add_adjustment(next,
-				       arena_printf(mem, "Already %s in %s",
-						    inv->kind == KIND_INVOICE ? "billed"
-									      : "credited",
-						    inv->number),
+				       arena_printf(mem, "Already %s %s",
+						    inv->kind == KIND_INVOICE
+							    ? "billed in invoice"
+							    : "credited in credit note",
+						    invoice_label(inv, mem)),
 				       -inv->net, mem);
 		billed_tax = amount_add(billed_tax, inv->tax);
 		newest = inv->kind == KIND_INVOICE ? inv : newest;

@@ -190,7 +190,7 @@ static bool add_lines(struct provider_call *c, const char *customer, json_t **dr
 {
 	const struct invoice *inv = c->invoice;
 	const char *title = arena_printf(c->mem, "Pinned+storage%%2C+invoice+%s",
-					 stripe_escaped(c, inv->number)),
+					 stripe_escaped(c, invoice_label(inv, c->mem))),
 		   *form;
 	const __int128 credit = inv->total - invoice_asked(inv);
 	CLEANUP(json_decref) json_t *item = NULL;

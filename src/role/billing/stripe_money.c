@@ -345,15 +345,16 @@ static bool follow_note(struct provider_call *c, const struct invoice *note, str
 			    arena_printf(c->mem, "metadata[" SERIAL "]=%s", serial), theirs, err);
 	if (sent || is_void || !note->for_provider)
 		return true;
-	return send_note(
-		c, -note->total, note,
-		arena_printf(c->mem, "%s%s%s%s", stripe_param(c, "metadata[" TAG "]", note->id),
-			     stripe_param(c, "metadata[" SERIAL "]", serial),
-			     stripe_param(c, "metadata[" CORRECTION "]",
-					  note->is_discount ? "" : "true"),
-			     stripe_param(c, "memo",
-					  arena_printf(c->mem, "Credit note %s", note->number))),
-		theirs, err);
+	return send_note(c, -note->total, note,
+			 arena_printf(c->mem, "%s%s%s%s",
+				      stripe_param(c, "metadata[" TAG "]", note->id),
+				      stripe_param(c, "metadata[" SERIAL "]", serial),
+				      stripe_param(c, "metadata[" CORRECTION "]",
+						   note->is_discount ? "" : "true"),
+				      stripe_param(c, "memo",
+						   arena_printf(c->mem, "Credit note %s",
+								invoice_label(note, c->mem)))),
+			 theirs, err);
 }
 
 static bool send_payment(struct provider_call *c, const struct payment *payment, __int128 *unsent,

@@ -25,8 +25,8 @@ bool credits_issue(const struct documents *docs, struct invoice_ref ref, const c
 			request.amount == 0))
 		return err_set(err, ERR_INVALID,
 			       "amount must be a decimal number other than 0, such as 12.50");
-	request.description =
-		arena_printf(mem, "%s invoice %s", *amount ? "Credit on" : "Cancels", inv->number);
+	request.description = arena_printf(mem, "%s invoice %s", *amount ? "Credit on" : "Cancels",
+					   invoice_label(inv, mem));
 	if (!credit_note_make(&ledger, inv, &request, mem, &note, err))
 		return false;
 	note.for_provider = store_schema_6_is_gone(docs->store);
@@ -111,7 +111,8 @@ static bool follow_note(const struct documents *docs, struct invoice_ref ref,
 	if (ours || !inv || theirs->is_void)
 		return true;
 	return add_note(docs, &ledger, inv, theirs,
-			arena_printf(mem, "Credit on invoice %s", inv->number), mem, err);
+			arena_printf(mem, "Credit on invoice %s", invoice_label(inv, mem)), mem,
+			err);
 }
 
 bool credits_follow_provider(const struct documents *docs, struct invoice_ref ref,
@@ -146,5 +147,6 @@ bool credits_cover_refund(const struct documents *docs, struct invoice_ref ref, 
 	}
 	refund.amount = inv->standing.given_back;
 	return add_note(docs, &ledger, inv, &refund,
-			arena_printf(mem, "Refund on invoice %s", inv->number), mem, err);
+			arena_printf(mem, "Refund on invoice %s", invoice_label(inv, mem)), mem,
+			err);
 }

@@ -1,5 +1,6 @@
 #include "service/billing/issuing.h"
 
+#include "billing/credit_note.h"
 #include "service/billing/accounts.h"
 #include "service/billing/prices.h"
 #include "service/billing/serials.h"
@@ -82,6 +83,8 @@ static bool compute(const struct documents *docs, struct issuing *is, const stru
 	}
 	if (!ledger_complete(ledger, inv, mem, err))
 		return false;
+	if (inv->kind == KIND_INVOICE)
+		inv->replaces = ledger_to_replace(ledger, inv->period, mem);
 	if (inv->provider == PROVIDER_MANUAL && inv->kind == KIND_INVOICE)
 		inv->instructions = seller.instructions;
 	return true;
