@@ -2,7 +2,8 @@
 #pragma once
 
 #include "billing/debt.h"
-#include "billing/letters.h"
+#include "billing/invoice.h"
+#include "billing/warned.h"
 
 #define CONFIRMATIONS_PER_DAY 3
 

@@ -48,6 +48,8 @@ static const struct field warned_fields[] = {
 	FIELD("lost_on", field_date, warned.lost_on, NULL),
 	FIELD("near_quota", field_flag, warned.near_quota, NULL),
 	FIELD("quota_on", field_date, warned.quota_on, NULL),
+	FIELD("traffic_percent", field_int, warned.traffic_percent, NULL),
+	FIELD("traffic_on", field_date, warned.traffic_on, NULL),
 	{ NULL },
 };
 const struct field account_fields[] = {
@@ -84,9 +86,10 @@ const struct field account_fields[] = {
 	  .flags = FIELD_PRIVATE,
 	  .fields = unsent_fields },
 	{ .name = "warned",
-	  .description = "The `lost_pins` and `near_quota` of the last warnings by e-mail, and "
+	  .description = "The `lost_pins`, `near_quota` and `traffic_percent` of the last warnings "
+			 "by e-mail, and "
 			 "their dates "
-			 "`lost_on` and `quota_on`.",
+			 "`lost_on`, `quota_on` and `traffic_on`.",
 	  .type = &field_object,
 	  .flags = FIELD_PRIVATE,
 	  .fields = warned_fields },

@@ -10,8 +10,8 @@
 #include "base/clock.h"
 #include "base/rand.h"
 #include "billing/codec.h"
-#include "billing/letters.h"
 #include "billing/transfer.h"
+#include "billing/warned.h"
 #include "json/json_test.h"
 
 #define TODAY 22340 /* 2031-03-02 */

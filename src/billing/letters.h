@@ -1,42 +1,34 @@
-/* letters.h -- what customers are told by e-mail, and when a warning is due.  Pure. */
+/*
+ * letters.h -- what customers are told by e-mail.  Pure.
+ *
+ * A letter is for a reader who has never seen Pinfold.  It is built from the books as they are when it is sent.
+ * letters_test.txt has one of each kind.
+ */
 #pragma once
 
-#include "billing/invoice.h"
-
-#define QUOTA_WARNING_PERCENT 90
+#include "billing/account.h"
+#include "billing/ledger.h"
 
 struct letter {
-	const char *subject; /* NULL: the event is not for customers */
+	const char *subject; /* NULL: the event needs no letter, or no longer */
 	const char *text;
+	const struct invoice *attachment; /* may be NULL */
 };
 
 struct letter_facts {
-	const char *type; /* of the event */
 	const char *owner;
-	int64_t pins, percent, removal_day;
-	const char *code; /* that confirms an address */
+	struct account account;
+	struct seller seller;
+	struct ledger ledger; /* settled */
+	struct debt_policy policy;
+	int64_t today;
+
+	/* Of the event. */
+	const char *type;
+	const char *number; /* of its invoice, or "" */
+	const char *code;   /* that confirms an address, or "" */
+	int64_t day, pins, percent, cap, removal_day;
 };
 
-/* The letter for an event that is not about an invoice. */
-struct letter letter_of_event(const struct letter_facts *facts, struct arena *mem);
-
-/* The letter that carries a settled invoice or credit note. */
-struct letter letter_of_invoice(const struct invoice *invoice, struct arena *mem);
-
-struct warned {            /* what an owner was last told */
-	int64_t lost_pins; /* how many, less those that have recovered or were removed since */
-	int64_t lost_on;   /* day */
-	bool near_quota;   /* it has not fallen clearly below the quota since */
-	int64_t quota_on;  /* day */
-};
-
-struct warning_facts {
-	int64_t today, lost_pins, quota_percent;
-};
-
-/* The next state.  A warning is due if its day has changed, which happens at most once a day for lost
- * pins, and once a week for the quota. */
-struct warned warned_step(struct warned was, struct warning_facts facts);
-
-/* Whether two states are the same. */
-bool warned_equal(struct warned a, struct warned b);
+/* The letter for an event, in `mem`. */
+struct letter letter_of(const struct letter_facts *facts, struct arena *mem);

@@ -41,6 +41,7 @@ struct billing_threads {
 	char id[17]; /* of this process's mark */
 	int64_t expiring_us;
 	struct owner_bounds bounds; /* of owners that have none of their own */
+	int64_t max_traffic;        /* likewise */
 	int64_t starts_at;          /* mono; of invoicing and debt collection */
 	atomic_bool stopping;
 	struct task tasks[TASKS];
@@ -89,6 +90,7 @@ static bool step_warnings(struct billing_threads *b, int64_t *wait_us, struct er
 {
 	const struct warnings_run run = { .docs = &b->role.docs,
 					  .bounds = &b->bounds,
+					  .max_traffic = b->max_traffic,
 					  .stopping = &b->stopping,
 					  .queued = billing_webhooks_queued,
 					  .ctx = b };
@@ -204,6 +206,8 @@ static struct billing_threads *make(const struct billing_threads_options *o)
 	pthread_mutex_init(&b->courier.lock, NULL);
 	b->bounds = (struct owner_bounds){ .max_pins = (uint64_t)c->owner.quota_pins,
 					   .max_bytes = c->owner.quota_bytes };
+	b->max_traffic = (int64_t)c->owner.max_traffic;
+	b->courier.billing = &c->billing.settings;
 	b->tasks[WARNINGS] = (struct task){ b, step_warnings };
 	fetcher_filter(b->courier.fetcher, destination_check, &o->identity->webhook_destinations);
 	if (o->work && c->webhooks.inherits_allow)

@@ -6,7 +6,6 @@ test keeps its own record of what they stored and were served, which a restore s
 "late" has no price for its first days.  BILLING_SEEDS chooses the seeds.
 """
 
-import base64
 import collections
 import copy
 import datetime
@@ -18,7 +17,7 @@ import shutil
 from fractions import Fraction
 
 import servers
-from charging_test import Shop
+from mail_test import MailShop, inline_cid
 from payments import PAYER, ask, noon, restart_at
 from restore_test import back_up, restore
 from servers import cid_of, until
@@ -33,12 +32,7 @@ PER_MONTH = 31 * 28  # a whole amount for each day of January and February
 PIN_BYTES, DAY_S = 1000, 86400
 
 
-def inline_cid(text):
-    """It holds its own bytes, so it can be downloaded from a fake node."""
-    return "b" + base64.b32encode(bytes([1, 0x55, 0, len(text)]) + text.encode()).decode().lower().rstrip("=")
-
-
-class Mix(Shop):
+class Mix(MailShop):
     def invoices(self, owner):
         return self.p.ask("GET", "/v1/invoices", headers={"Pinfold-Owner": owner}).json["invoices"]
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """E-mail to customers, through a real SMTP server with STARTTLS and a password."""
 
+import base64
 import contextlib
 import datetime
 import email
@@ -51,6 +52,11 @@ class MailServer:
     def await_one(self, subject):
         [message] = until(lambda: self.messages(subject), f"a mail about '{subject}' has arrived")
         return message
+
+
+def inline_cid(text):
+    """It holds its own bytes, so it can be downloaded from a fake node."""
+    return "b" + base64.b32encode(bytes([1, 0x55, 0, len(text)]) + text.encode()).decode().lower().rstrip("=")
 
 
 def text_of(message):
@@ -114,6 +120,30 @@ class Delivery(MailShop):
         until(lambda: {"delivered", "abandoned"} <= {attempt["result"] for attempt in self.log()}, "both have ended")
         self.assertEqual([len(self.smtp.messages(f"Invoice {n}")) for n in (1, 2)], [1, 3])
         self.assertEqual([s["id"] for s in self.await_attention("mail_undelivered")["affected"]], ["other"])
+
+    def test_a_declined_card_a_void_and_a_traffic_cap_each_make_one_mail(self):
+        p = self.start()
+        invoice = self.issue(10, "stripe")
+        self.smtp.await_one("Invoice 1")
+        self.stripe.attempt(self.stripe.sent[0], "requires_payment_method", {"code": "card_declined"})
+        self.assertIn("Pay at: https", text_of(self.smtp.await_one("Payment failed for invoice 1")))
+        self.enter("void", invoice)
+        await_payment(invoice, "void")
+        self.smtp.await_one("Cancelled: invoice 1")
+        self.issue(10)
+        [page] = self.smtp.await_one("Invoice 2").iter_attachments()
+        self.assertIn("Replaces invoice<td>1<", page.get_content())
+        self.assertNotIn("2031-01-00", page.get_content())
+
+        key = p.owner_key("acme")
+        pin = p.pin(inline_cid("123456789"), key)
+        until(lambda: p.status(pin, key) == "pinned", "it is pinned")
+        p.cli("owner", "set", "acme", "--max-traffic", "10")
+        for subject in ("near your traffic limit", "traffic limit is reached"):
+            p.ask("GET", f"/v1/pins/{pin}/content", key=key)
+            self.move_to(self.day)  # a stop writes the traffic
+            self.smtp.await_one(subject)
+        stays(lambda: len(self.smtp.messages()) == 6, "nothing is sent twice", 1)
 
     def test_an_invoice_after_a_restore_has_its_own_message_id(self):
         p = self.start()
@@ -217,7 +247,7 @@ class Mail(MailShop):
         p.stop()
         self.smtp.start()
         self.move_to(self.day + datetime.timedelta(1))
-        self.smtp.await_one("good standing")
+        self.smtp.await_one("no longer apply")
         stays(lambda: len(self.smtp.messages()) == 2, "no notice is sent", 2)
 
     def test_lost_pins_and_the_quota_each_make_one_mail(self):
@@ -257,7 +287,7 @@ class Mail(MailShop):
         self.assertNotIn(code, own("show", "--json").stdout)
         ask(p, "invoice", "credit", "1", "--amount", "1")
         note = self.smtp.await_one("Credit note")
-        self.assertEqual((note["X-RcptTo"], "corrects invoice 2031-01-001" in text_of(note)), ("a@example.org", True))
+        self.assertEqual((note["X-RcptTo"], "corrects invoice 1 " in text_of(note)), ("a@example.org", True))
         own("set", "--email-code", "0" * len(code), code=1)
         own("set", "--email-code", code)
         self.assertEqual([self.account()[name] for name in ("email", "tax_id")], ["new@example.org", "DE1"])

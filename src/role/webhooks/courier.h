@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 
 #include "base/map.h"
+#include "billing/settings.h"
 #include "http_client/fetch.h"
 #include "http_client/smtp.h"
 #include "service/webhooks/queue.h"
@@ -34,8 +35,9 @@ struct courier_sender { /* private */
 struct courier { /* for one thread; what it points to outlives it */
 	struct documents docs;
 	struct signing signing;
-	struct fetcher *fetcher; /* with an address filter */
-	struct smtp_server mail; /* its URL is empty if this process sends none */
+	struct fetcher *fetcher;                /* with an address filter */
+	struct smtp_server mail;                /* its URL is empty if this process sends none */
+	const struct billing_settings *billing; /* for the deadlines in letters */
 	int64_t poll_us, retry_us, timeout_us;
 	const atomic_bool *stopping;
 	void (*wake)(void *ctx); /* courier_step() has work */

@@ -25,81 +25,66 @@ bool mailer_open(const struct courier *courier, struct err *err)
 	return endpoints_add_mail(&courier->docs, smtp_server_name(&courier->mail, mem), err);
 }
 
-static int64_t day_in(const json_t *data, const char *name)
+/* Of a date or a time; 0 if there is none. */
+static int64_t day_in(const json_t *object, const char *name)
 {
+	struct slice text = doc_text(object, name);
 	struct err absent;
 	int64_t day;
 
-	return day_parse(doc_text(data, name), name, &day, &absent) ? day : 0;
+	return day_parse(slice_cut(&text, 'T'), name, &day, &absent) ? day : 0;
 }
 
-/* An invoice is mailed once it can be paid: at once, or when its provider has it. */
-static bool write_invoice(const struct documents *docs, const struct webhook_message *message,
-			  const json_t *data, struct arena *mem, struct smtp_message *mail,
-			  struct err *err)
+static bool read_facts(const struct courier *courier, const struct webhook_message *message,
+		       struct arena *mem, struct letter_facts *f, struct err *err)
 {
-	const bool sent = strcmp(message->type, "invoice.sent") == 0;
-	CLEANUP(buf_free) struct buf page = { 0 };
-	const struct invoice *inv;
-	struct letter letter;
-	struct ledger ledger;
+	const json_t *data = json_object_get(message->payload, "data");
+	const struct documents *docs = &courier->docs;
 
-	if (!invoices_read(docs, doc_text(data, "owner"), mem, &ledger, err))
+	*f = (struct letter_facts){
+		.owner = doc_string(data, "owner"),
+		.account.email = courier->mail.from, /* gets the test message */
+		.policy = { .restrict_days = courier->billing->debt.restrict_days,
+			    .unpin = (enum debt_unpin)courier->billing->debt.unpin },
+		.today = usage_today(docs),
+		.type = message->type,
+		.number = doc_string(data, "number"),
+		.code = doc_string(data, "code"),
+		.day = day_in(message->payload, "timestamp"),
+		.pins = doc_int(data, "pins"),
+		.percent = doc_int(data, "percent"),
+		.cap = doc_int(data, "cap"),
+		.removal_day = day_in(data, "removal_date"),
+	};
+	if (!accounts_seller(docs, NULL, mem, &f->seller, err))
 		return false;
-	inv = ledger_find(&ledger, doc_text(data, "number"));
-	if (!inv || inv->standing.status == INVOICE_VOID)
-		return true;
-	if (sent != (inv->provider != PROVIDER_MANUAL && invoice_has_request(inv)))
-		return true;
-	letter = letter_of_invoice(inv, mem);
-	invoice_page_write(inv, usage_today(docs), &page);
-	mail->subject = letter.subject;
-	mail->text = letter.text;
-	mail->html = arena_copy(mem, buf_slice(&page));
-	mail->html_name =
-		arena_printf(mem, "%s-%" PRId64 ".html",
-			     inv->kind == KIND_INVOICE ? "invoice" : "credit-note", inv->serial);
-	return true;
-}
-
-static bool is_about_debt(const char *type)
-{
-	return slice_starts_with(slice_str(type), "debt.") && strcmp(type, "debt.none") != 0;
+	return !*f->owner || (accounts_get(docs, slice_str(f->owner), mem, &f->account, err) &&
+			      invoices_read(docs, slice_str(f->owner), mem, &f->ledger, err));
 }
 
 /* Leaves the subject NULL if the event needs no mail. */
 static bool write_mail(const struct courier *courier, const struct webhook_message *message,
 		       struct arena *mem, struct smtp_message *mail, struct err *err)
 {
-	const struct documents *docs = &courier->docs;
-	const json_t *data = json_object_get(message->payload, "data");
-	const struct letter_facts facts = { .type = message->type,
-					    .owner = doc_string(data, "owner"),
-					    .pins = doc_int(data, "pins"),
-					    .percent = doc_int(data, "percent"),
-					    .removal_day = day_in(data, "removal_date"),
-					    .code = doc_string(data, "code") };
-	struct account account = { .email = courier->mail.from, /* gets the test message */
-				   .confirmation = { .email = "", .code = "" } };
+	CLEANUP(buf_free) struct buf page = { 0 };
+	struct letter_facts facts;
 	struct letter letter;
-	struct seller seller;
 
-	if (!accounts_seller(docs, NULL, mem, &seller, err) ||
-	    (*facts.owner && !accounts_get(docs, slice_str(facts.owner), mem, &account, err)))
+	if (!read_facts(courier, message, mem, &facts, err))
 		return false;
-	mail->from_name = *seller.party.name ? seller.party.name : "Pinfold";
-	mail->to = account.email;
-	if (*facts.code && strcmp(facts.code, account.confirmation.code) != 0)
-		return true; /* the owner has named another address since */
-	if (*facts.code)
-		mail->to = account.confirmation.email;
-	if (is_about_debt(message->type) && account.debt.stage == DEBT_NONE)
-		return true; /* it was paid while the message waited */
-	if (slice_starts_with(slice_str(message->type), "invoice."))
-		return write_invoice(docs, message, data, mem, mail, err);
-	letter = letter_of_event(&facts, mem);
+	letter = letter_of(&facts, mem);
+	mail->from_name = *facts.seller.party.name ? facts.seller.party.name : "Pinfold";
+	mail->to = *facts.code ? facts.account.confirmation.email : facts.account.email;
 	mail->subject = letter.subject;
 	mail->text = letter.text;
+	if (!letter.attachment)
+		return true;
+	invoice_page_write(letter.attachment, facts.today, &page);
+	mail->html = arena_copy(mem, buf_slice(&page));
+	mail->html_name =
+		arena_printf(mem, "%s-%" PRId64 ".html",
+			     letter.attachment->kind == KIND_INVOICE ? "invoice" : "credit-note",
+			     letter.attachment->serial);
 	return true;
 }
 

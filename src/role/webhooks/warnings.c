@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "service/billing/accounts.h"
+#include "service/billing/traffic_cap.h"
 #include "service/billing/undelivered.h"
 #include "service/billing/usage.h"
 
@@ -61,14 +62,31 @@ static bool read_facts(const struct pass *p, const struct owner_row *row, struct
 	return true;
 }
 
+struct traffic_use {
+	int64_t bytes, cap;
+};
+
+static bool read_traffic(const struct pass *p, struct slice owner, struct traffic_use *out,
+			 struct err *err)
+{
+	struct traffic_record record;
+
+	if (!traffic_read(p->run->docs, owner, month_of(usage_today(p->run->docs)), &record, err))
+		return false;
+	*out = (struct traffic_use){ .bytes = traffic_days_sum(&record.days, 0, TRAFFIC_DAYS) };
+	return out->bytes == 0 ||
+	       traffic_cap_of(p->run->docs, owner, p->run->max_traffic, &out->cap, err);
+}
+
 static bool send_warning(const struct pass *p, struct slice owner, const char *type,
-			 const struct warning_facts *facts, struct err *err)
+			 const struct warning_facts *facts, int64_t cap, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref)
-	json_t *data = json_pack("{ss% sI sI}", "owner", owner.ptr, owner.len, "pins",
+	json_t *data = json_pack("{ss% sI sI sI}", "owner", owner.ptr, owner.len, "pins",
 				 (json_int_t)facts->lost_pins, "percent",
-				 (json_int_t)facts->quota_percent);
+				 (json_int_t)(cap ? facts->traffic_percent : facts->quota_percent),
+				 "cap", (json_int_t)cap);
 	const struct webhook_event event = { .owner = owner,
 					     .type = type,
 					     .cause = arena_printf(mem, "%.*s %" PRId64,
@@ -92,6 +110,7 @@ static bool warn_owner(const struct pass *p, const struct owner_row *row, struct
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct warning_facts facts;
+	struct traffic_use traffic;
 	struct account account;
 	struct warned next;
 
@@ -99,14 +118,20 @@ static bool warn_owner(const struct pass *p, const struct owner_row *row, struct
 		return false;
 	if (!*account.email)
 		return true;
-	if (!read_facts(p, row, &facts, err))
+	if (!read_facts(p, row, &facts, err) || !read_traffic(p, row->owner, &traffic, err))
 		return false;
+	facts.traffic_percent = percent_of((uint64_t)traffic.bytes, (uint64_t)traffic.cap);
 	next = warned_step(account.warned, facts);
 	if (next.lost_on != account.warned.lost_on &&
-	    !send_warning(p, row->owner, "account.pins_lost", &facts, err))
+	    !send_warning(p, row->owner, "account.pins_lost", &facts, 0, err))
 		return false;
 	if (next.quota_on != account.warned.quota_on &&
-	    !send_warning(p, row->owner, "account.quota", &facts, err))
+	    !send_warning(p, row->owner, "account.quota", &facts, 0, err))
+		return false;
+	if (warned_of_traffic(account.warned, next) &&
+	    !send_warning(p, row->owner,
+			  next.traffic_percent < 100 ? "account.traffic" : "account.traffic_cap",
+			  &facts, traffic.cap, err))
 		return false;
 	return warned_equal(next, account.warned) ||
 	       accounts_edit(p->run->docs, row->owner, set_warned, &next, mem, NULL, err);
