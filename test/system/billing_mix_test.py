@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Mixes payments, credits, voids, provider errors, restores and clock jumps by seed, and then counts the money.
+"""Mixes payments, credits, voids, provider errors, refused mail, restores and clock jumps by seed, and counts money.
 
 The paying owners add, replace, rezone, download and remove pins, and are charged for their bytes, with a minimum.  The
 test keeps its own record of what they stored and were served, which a restore sets back with the store.  The owner
@@ -27,6 +27,7 @@ PAYERS = ("card", "wallet")
 FIRST = datetime.date(2031, 1, 20)
 LATE_PRICE = datetime.date(2031, 1, 25)
 STRANGER = f"0x{'2' * 40}"
+WRITES = [f"POST /v1/{path}" for path in ("invoices", "invoiceitems", "invoices/ID/finalize", "credit_notes/ID")]
 DAYS = 22
 PER_MONTH = 31 * 28  # a whole amount for each day of January and February
 PIN_BYTES, DAY_S = 1000, 86400
@@ -64,7 +65,7 @@ class Mix(MailShop):
             return invoice["provider"] == "manual" or state in ("paid", "void", "deferred")
 
         self.chain.mine(3)
-        self.chain.down, self.stripe.errors = False, {}
+        self.chain.down, self.stripe.errors, self.stripe.refused = False, {}, set()
         until(lambda: self.chain.mine(1) or all(rests(i) for o in PAYERS for i in self.invoices(o)), "all is at rest")
 
     def customers_pay(self, slowly):
@@ -181,6 +182,32 @@ class Mix(MailShop):
         self.stripe.errors, self.chain.down = {step: self.random.choice(["before", "after"])}, True
         self.post("card", "")
 
+    def refuse_writes(self):
+        self.stripe.refused = set(self.random.sample(WRITES, 2))
+        self.post("card", "")
+
+    def change_address(self):
+        address = self.random.choice(["a@example.org", "nobody@example.org", "relay@example.org"])
+        owner = self.random.choice(PAYERS)
+        ask(self.p, "account", "set", "--email", address, owner=owner)
+        self.post(owner, "")
+
+    def check_delivery(self):
+        """Every amount that is owed has reached its owner, or is an attention item."""
+
+        def silent():
+            mailed = {message["Subject"] for message in self.smtp.messages("Invoice")}
+            unreached = {s["id"] for s in self.attention("mail_undelivered").get("affected", [])}
+            failing = {(s["owner"], s["id"]) for s in self.attention("invoices_failing").get("affected", [])}
+            owed = [i for owner in OWNERS.keys() - unreached for i in self.invoices(owner) if Fraction(i["balance"])]
+            unmailed = [i for i in owed if f"Invoice {i.get('serial')} for {i['period']}" not in mailed]
+            return [i for i in unmailed if (i["owner"], i["number"]) not in failing]
+
+        try:
+            until(lambda: not silent(), "each invoice is delivered or reported")
+        finally:
+            self.assertEqual(silent(), [])
+
     def jump_the_clock(self):
         self.p.stop()
         restart_at(self.p, noon(self.day + datetime.timedelta(self.random.choice([-400, 400]))))
@@ -241,10 +268,14 @@ class Mix(MailShop):
         acts = [self.issue_some, self.change_price, self.void_one, self.break_providers]
         acts = (acts + [self.credit_in_dashboard, self.stranger_pays]) * 2
         acts += [self.jump_the_clock, self.take_backup]
+        refusals = dict(zip(range(seed % 3, DAYS, 3), [self.refuse_writes, self.change_address] * DAYS, strict=False))
         restores = self.random.sample(range(2, DAYS - 12), 2)
         for n in range(DAYS):
             self.customers_pay(slowly=self.random.random() < 0.8)
             self.change_pins()
+            if n in refusals:
+                refusals[n]()
+                self.check_delivery()
             act = self.restore_backup if n in restores else self.random.choice(acts)
             act()
             if act != self.jump_the_clock:
@@ -293,6 +324,7 @@ class Mix(MailShop):
                 until(lambda books=books, expected=expected: books() == expected, f"the books of {owner} are right")
             finally:
                 self.assertEqual(books(), expected, self.invoices(owner))
+        self.check_delivery()
         self.check_gap()
         serials = [i["serial"] for owner in OWNERS for i in self.invoices(owner)]
         self.assertEqual(len(serials), len(set(serials)))
