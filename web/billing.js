@@ -40,6 +40,7 @@ const cancel = (invoice) =>
 const invoiceTable = (invoices, onChange) => table(invoices, [
   ['Owner', ({ owner }) => h('strong', {}, owner)],
   ['Number', ({ number, owner }) => h('a', { href: withQuery(path`#/usage/${number}`, { owner }) }, number)],
+  ['Serial', ({ serial }) => serial, 'number'],
   ['Status', ({ status }) => badge(status)], ['Due', ({ due }) => due], ['Total', money, 'number'],
     ['Balance', ({ balance }) => balance, 'number'],
   ['Actions', (invoice) => OPEN.includes(invoice.status) && [

@@ -8,6 +8,9 @@ import { badge, button, pageHeader } from './widgets.js';
 /** Amounts stay decimal strings, because a float cannot hold 18 decimals. @param {Invoice} invoice */
 export const money = (invoice) => `${invoice.total} ${invoice.currency}`;
 
+/** As letters name it. @param {Invoice} invoice */
+export const invoiceTitle = ({ kind, serial, number }) => `${capitalized(kind.replace('_', ' '))} ${serial ?? number}`;
+
 /** The address comes from a payment provider, so its scheme is checked. @param {Invoice} invoice */
 function payLink({ status, payment }) {
   const url = payment?.url ?? '';
@@ -25,7 +28,7 @@ export const invoicePage = ({ arg, query, signal }) => [
     const article = await fragment(path`/v1/invoices/${arg}?format=article`, owner);
     article.querySelector('h1')?.remove();
     return [
-      pageHeader([`${capitalized(invoice.kind.replace('_', ' '))} ${invoice.number} `, badge(invoice.status)], undefined,
+      pageHeader([`${invoiceTitle(invoice)} `, badge(invoice.status)], undefined,
         [payLink(invoice), button('Print', () => print())]),
       h('div', { class: 'card invoice' }, article),
     ];

@@ -1,5 +1,6 @@
 // Starts the console and shows the page that the address names: #/PAGE/ARGUMENT?QUERY.
 import { accessPage } from './access.js';
+import { accountPage } from './account.js';
 import { client } from './api.js';
 import { billingPage } from './billing.js';
 import { errorBox, toast } from './dialog.js';
@@ -25,7 +26,7 @@ import { usagePage } from './usage.js';
 import { button, empty, pageHeader } from './widgets.js';
 
 /**
- * @type {{name: string, icon: IconName, needs: string, when?: () => boolean,
+ * @type {{name: string, icon: IconName, needs: string,
  *         page: (visit: Visit) => Child, detail?: (visit: Visit) => Child}[]}
  */
 const SECTIONS = [
@@ -36,13 +37,13 @@ const SECTIONS = [
   { name: 'nodes', icon: 'server', needs: 'cluster:read', page: nodesPage },
   { name: 'objectives', icon: 'clock', needs: 'cluster:read', page: objectivesPage },
   { name: 'owners', icon: 'users', needs: 'owners:read', page: ownersPage, detail: ownerPage },
-  { name: 'billing', icon: 'invoice', needs: 'billing:write', when: isSeller, page: billingPage },
+  { name: 'billing', icon: 'invoice', needs: 'billing:read', page: (visit) => (isSeller() ? billingPage : accountPage)(visit) },
   { name: 'usage', icon: 'chart', needs: 'usage:read', page: usagePage, detail: invoicePage },
   { name: 'access', icon: 'key', needs: 'self:read', page: accessPage },
 ];
 
 /** @param {typeof SECTIONS[number]} section */
-const isOffered = ({ needs, when }) => can(needs) && (when?.() ?? true);
+const isOffered = ({ needs }) => can(needs);
 
 const app = document.getElementById('app') ?? document.body;
 let leave = new AbortController();
@@ -52,7 +53,7 @@ function content(name, visit) {
   const section = SECTIONS.find((candidate) => candidate.name === name);
   if (!section) return [pageHeader('Page not found'), empty('There is no page at this address.')];
   if (!isOffered(section)) {
-    return [pageHeader('No access'), empty(`This page needs the permission ${section.needs}${section.when ? ' for all owners' : ''}.`,
+    return [pageHeader('No access'), empty(`This page needs the permission ${section.needs}.`,
       'Ask an admin for a role that has it.')];
   }
   return (visit.arg && section.detail ? section.detail : section.page)(visit);

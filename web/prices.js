@@ -85,7 +85,7 @@ const remove = ({ name, version }) => confirmDialog('Remove version', `Remove ve
   () => call('DELETE', path`/v1/prices/${name}`, { query: { version } }));
 
 /** @param {Price} price */
-const rates = ({ tiers, currency, per_replica: perReplica }) => [tiers.map(({ up_to: limit, rate }) =>
+export const rates = ({ tiers, currency, per_replica: perReplica }) => [tiers.map(({ up_to: limit, rate }) =>
   h('span', { class: 'line' }, `${rate} ${currency}${limit ? ` up to ${bytes(limit)}` : ''}`)),
     perReplica && h('small', {}, 'for each copy')];
 

@@ -4,7 +4,7 @@ import { chart } from './charts.js';
 import { choice } from './dialog.js';
 import { h } from './dom.js';
 import { bytes, decimalSum } from './format.js';
-import { money } from './invoice.js';
+import { invoiceTitle, money } from './invoice.js';
 import { panel } from './live.js';
 import { can, me } from './session.js';
 import { debtNotice, usageTiles } from './usage_tiles.js';
@@ -95,11 +95,11 @@ function history({ title, type, nothing, caption, load }, signal) {
 }
 
 /** @param {AbortSignal} signal */
-async function invoiceList(signal) {
+export async function invoiceList(signal) {
   const list = (await invoices(signal)).reverse();
   if (list.length === 0) return empty('No invoices yet', 'Once a price applies, one is issued after each month.');
   return table(list, [
-    ['Number', (invoice) => h('a', { href: `#/usage/${invoice.number}` }, invoice.number)],
+    ['Number', (invoice) => h('a', { href: `#/usage/${invoice.number}` }, invoiceTitle(invoice))], ['Period', (invoice) => invoice.period],
     ['Status', (invoice) => badge(invoice.status)], ['Issued', (invoice) => invoice.date], ['Due', (invoice) => invoice.due],
     ['Total', money, 'number']]);
 }

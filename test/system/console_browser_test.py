@@ -173,7 +173,7 @@ class Pages(ConsoleStory):
         expect(self.card("Stored bytes").get_by_role("img")).to_be_visible()
         self.see(f"Spend this month{invoice['total']} USD0.00 USD not yet invoiced")
         self.check("usage")
-        self.follow(invoice["number"])
+        self.follow(f"Invoice {invoice['serial']}")
         expect(self.page.get_by_role("row", name=f"Total {invoice['total']} USD")).to_be_visible()
         expect(self.page.locator(".invoice .lines tbody tr")).to_have_count(len(invoice["lines"]))
         self.check("invoice")
@@ -305,10 +305,27 @@ class SignIn(ConsoleStory):
         # Until the first tab hears of the new cookie, it names its old owner, and the server rightly refuses.
         self.errors[:] = [text for text in self.errors if "status of 403" not in text]
 
+    def test_a_tenant_sees_its_price_and_changes_its_details(self):
+        self.p.cli("price", "set", "own", "--currency", "EUR", "--rate", "0.07", "--minimum", "31.00")
+        self.p.cli("price", "assign", "own", "--owner", "buyer")
+        self.p.cli("invoice", "issue", "--owner", "buyer")
+        self.sign_in(self.p.cli("key", "create", "--owner", "buyer", "--role", "owner-admin").stdout.strip())
+        self.follow("Billing")
+        self.see("0.07 EUR", self.card("Price"))
+        self.see("Invoice ", self.card("Invoices"))
+        self.click("Change")
+        details = {"Legal name": "<b>A</b>", "Postal address": "Weg 1\nBonn", "E-mail for invoices": "ap@example.org"}
+        self.submit("Save", **details)
+        self.see("<b>A</b>", self.card("Details"))
+        self.see("ap@example.org is not confirmed")
+        self.check("account")
+        account = json.loads(self.p.cli("account", "show", "--owner", "buyer", "--json").stdout)
+        self.assertEqual(account["address"], "Weg 1\nBonn")
+
     def test_no_role_is_offered_a_page_that_the_server_refuses(self):
         self.p.cli("price", "set", "default", "--currency", "USD", "--rate", "0.02")
-        for role, scope, links in (("owner-admin", "--owner=staff", 13), ("billing", "--owner=staff", 5),
-                                   ("auditor", "--all-owners", 9), ("operator", "--all-owners", 8),
+        for role, scope, links in (("owner-admin", "--owner=staff", 14), ("billing", "--owner=staff", 6),
+                                   ("auditor", "--all-owners", 9), ("operator", "--all-owners", 9),
                                    ("billing", "--all-owners", 6)):
             key = self.p.owner_key("staff", "metrics")
             self.p.cli("role", "add", "key:" + key.split("_")[2], role, scope)
