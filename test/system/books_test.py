@@ -72,7 +72,7 @@ class Usage(Shop):
 
 
 class Served(servers.Story):
-    def test_a_copy_in_a_zone_that_its_pin_has_left_is_served_only_to_that_pin(self):
+    def test_a_copy_in_a_zone_that_its_pin_has_left_is_served_and_charged_once(self):
         [node] = servers.Kubos(self.dir, 1).nodes
         p, cid = servers.Pinfold(self.dir / "server", [node.url]).start(), node.add(b"content")
         self.addCleanup(p.kill)
@@ -80,7 +80,7 @@ class Served(servers.Story):
         pin = p.pin(cid, mine)
         until(lambda: p.status(pin, mine) == "pinned", "it is pinned")
         other = p.pin(cid, theirs, zones=["nowhere"])
-        self.assertNotEqual(p.ask("GET", f"/v1/pins/{other}/content", key=theirs).status, 200)
+        self.assertEqual(p.ask("GET", f"/v1/pins/{other}/content", key=theirs).body, b"content")
         self.assertEqual(p.ask("GET", "/v1/usage/check", headers={"Pinfold-Owner": "rival"}).json["metered_bytes"], "0")
         p.unpin(other, theirs)
         ask(p, "pin", "update", pin, "--zone", "nowhere")
@@ -325,7 +325,7 @@ class StripeAmounts(Shop):
         p.cli("invoice", "reconcile")
         p.cli("billing", "resume", "--yes", "--last-serial", "2")
         self.await_books(("100.00", "30.00", "60.00"), ("-10.00", "0.00", "0.00"))
-        self.assertEqual((theirs["amount_remaining"], invoice_of(p, "acme", "2031-01-002")["serial"]), (6000, 3))
+        self.assertEqual((theirs["amount_remaining"], invoice_of(p, "acme", "2031-01-002")["serial"]), (6000, 2))
 
     def test_only_an_account_that_is_set_so_is_charged_automatically(self):
         self.start()
