@@ -432,7 +432,7 @@ static void on_eof(struct conn *c)
 		conn_close(c);
 		return;
 	case CONN_LINGER:
-		if (!c->closing) /* else its answer still has to leave */
+		if (!c->closing && !conn_awaits_socket(c)) /* else its answer still has to leave */
 			conn_close(c);
 		return;
 	case CONN_IDLE:
@@ -586,7 +586,7 @@ void conn_timed_out(struct conn *c)
 		}
 		return;
 	case CONN_LINGER:
-		if (c->closing) /* write_due looks after it */
+		if (c->closing || conn_awaits_socket(c)) /* write_due looks after it */
 			conn_move(c, CONN_LINGER);
 		else
 			conn_close(c);

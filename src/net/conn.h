@@ -87,6 +87,10 @@ void conn_send_raw(struct conn *c, const struct slice *parts, unsigned n);
 /* Bytes that wait for the client. */
 size_t conn_unsent(const struct conn *c);
 
+/* Whether an ended connection must stay open, because its socket still sends a body that has a receipt.  The deadline
+ * for writing then applies. */
+bool conn_awaits_socket(struct conn *c);
+
 /* The exchange is ready, or has more: writes what can be written. */
 void conn_reply(struct conn *c);
 

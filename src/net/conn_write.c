@@ -40,6 +40,17 @@ static void watch_writing(struct conn *c)
 	loop_deadline(c->loop, PHASE_WRITE, &c->write_due);
 }
 
+bool conn_awaits_socket(struct conn *c)
+{
+	if (c->state == CONN_CLOSED || c->loop->stop != STOP_NO)
+		return false;
+	if (!c->receipts.first || !receipts_measure(c))
+		return false;
+	if (!c->write_due.next)
+		watch_writing(c);
+	return true;
+}
+
 void conn_count_held(struct conn *c, ssize_t bytes)
 {
 	if (c->state == CONN_CLOSED) /* its loop counts it no more */
@@ -174,7 +185,7 @@ static void on_shutdown(uv_shutdown_t *req, int status)
 	c->closing = false;
 	if (status == 0)
 		c->ends_by_close = false;
-	if (c->eof)
+	if (c->eof && !conn_awaits_socket(c))
 		conn_close(c);
 }
 

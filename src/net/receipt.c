@@ -29,13 +29,15 @@ void receipt_unref(struct http_receipt *receipt)
 		receipt->end(receipt, receipt->bytes);
 }
 
-void receipts_measure(struct conn *c)
+bool receipts_measure(struct conn *c)
 {
+	struct socket_stats stats = { .sent = c->given - conn_unsent(c) };
 	uv_os_fd_t fd;
 
-	if (uv_fileno((const uv_handle_t *)&c->tcp, &fd) != 0 ||
-	    !socket_bytes_sent(fd, &c->receipts.sent))
-		c->receipts.sent = c->given - conn_unsent(c);
+	if (uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0)
+		(void)socket_stats_read(fd, &stats);
+	c->receipts.sent = stats.sent;
+	return stats.sends_more;
 }
 
 static void end_first(struct receipts *list)

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 struct conn;
@@ -40,8 +41,8 @@ void receipt_unref(struct http_receipt *receipt);
 /* Takes over a reference, once the connection has all the `bytes` that it will get of that body.  Accepts NULL. */
 void receipts_add(struct conn *c, struct http_receipt *receipt, uint64_t bytes);
 
-/* Asks the socket how much it has sent. */
-void receipts_measure(struct conn *c);
+/* Asks the socket how much it has sent, and returns whether it is still sending. */
+bool receipts_measure(struct conn *c);
 
 /* Ends the receipts of a closed connection. */
 void receipts_end(struct receipts *receipts);

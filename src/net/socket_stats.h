@@ -4,5 +4,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* The bytes that it has put on the wire, each counted once, even after a reset.  False if the kernel does not say. */
-bool socket_bytes_sent(int fd, uint64_t *out);
+struct socket_stats {
+	uint64_t
+		sent; /* bytes that it has put on the wire, each counted once; a reset keeps the count */
+	bool sends_more; /* it has further bytes, and has not been reset */
+};
+
+/* False if the kernel does not say. */
+bool socket_stats_read(int fd, struct socket_stats *out);

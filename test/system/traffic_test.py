@@ -16,7 +16,7 @@ from follow_test import Following
 from gateway_test import Gateway
 from payments import ask, restart_on
 from restore_test import back_up, restore
-from servers import until
+from servers import stays, until
 
 KINDS = ("downloads", "links", "proxy", "gateway")
 PROXY = servers.free_port()
@@ -97,6 +97,19 @@ class Metering(Gateway):
                     client.sendall(request(path))
                     until(lambda o=owner: self.served(o)[0] >= 400_000, "the reply waits for the client")
                 until(lambda o=owner: self.served(o)[0] < 100_000, f"{request.__name__} takes {size} bytes back")
+
+    def test_a_slow_client_of_a_closing_connection_is_counted_in_full(self):
+        [owner] = self.owners(1)
+        cid = self.upload(owner, data := os.urandom(400_000))["cid"]
+        with socket.socket() as client:
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            client.connect(("127.0.0.1", self.gateway))
+            client.sendall(f"GET /ipfs/{cid} HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n".encode())
+            until(lambda: self.served(owner) == [400_000], "the reply waits for the client")
+            stays(lambda: self.served(owner) == [400_000], "the server waits too", 3)
+            with client.makefile("rb") as reply:
+                self.assertTrue(reply.read().endswith(data))
+        stays(lambda: self.served(owner) == [400_000], "nothing is taken back", 0.5)
 
     def test_the_oldest_public_pin_under_its_cap_pays(self):
         hidden, banned, direct, first, second = owners = self.owners(5)
