@@ -46,6 +46,8 @@ class AtStripe(Items):
         invoice, theirs = self.sent(100)
         self.stripe.refused = {"POST /v1/credit_notes"}
         self.enter("credit", invoice, "--amount", "10")
+        self.enter("mark-paid", invoice, "--amount", "50")
+        until(lambda: theirs["amount_remaining"] == 5000, "Stripe has the payment")
         self.enter("mark-paid", invoice)
         until(lambda: theirs["status"] == "paid", "Stripe stops collecting")
 

@@ -415,6 +415,7 @@ static bool send_payments(struct provider_call *c, json_t **theirs, struct err *
 bool stripe_send_money(struct provider_call *c, json_t **theirs, struct err *err)
 {
 	struct notes known = { 0 };
+	bool ok = true;
 
 	if (c->read_only || !follows_amounts(c))
 		return true;
@@ -422,11 +423,15 @@ bool stripe_send_money(struct provider_call *c, json_t **theirs, struct err *err
 		return true;
 	if (!read_notes(c, *theirs, &known, err))
 		return false;
-	for (size_t i = 0; i < c->ledger->n; i++)
-		if (is_note_of(&c->ledger->at[i], c->invoice) &&
-		    !follow_note(c, &c->ledger->at[i], known, theirs, err))
+	for (const struct invoice *note = c->ledger->at; note < c->ledger->at + c->ledger->n;
+	     note++) {
+		if (!is_note_of(note, c->invoice) || follow_note(c, note, known, theirs, err))
+			continue;
+		if (err->code != ERR_INVALID)
 			return false;
-	return c->report.verb != VERB_ASK || send_payments(c, theirs, err);
+		ok = false; /* a refusal has changed nothing, and must not hold up the other amounts */
+	}
+	return (c->report.verb != VERB_ASK || send_payments(c, theirs, err)) && ok;
 }
 
 bool stripe_cancel_rest(struct provider_call *c, json_t **theirs, struct err *err)
