@@ -64,6 +64,9 @@ const struct field undelivered_mail_fields[] = {
 	FIELD("subject", field_text, subject, "The subject line."),
 	FIELD("reason", field_text, reason, "Why it was not delivered."),
 	FIELD("at", field_int, at_us, "The time of the last attempt.", .max = TIME_TEXT_END - 1),
+	FIELD("queue_scope", field_slice, queue_scope,
+	      "The scope of the queued message, if it is known."),
+	FIELD("queue_key", field_slice, queue_key, "Its key."),
 	FIELD("queued", field_flag, is_queued, "True if another attempt follows."),
 	{ NULL },
 };

@@ -31,8 +31,10 @@ struct undelivered_mail { /* an invoice or a notice of debt */
 	struct webhook_message message;
 	const char *address; /* that the account had; it may be empty */
 	const char *subject, *reason;
-	int64_t at_us;  /* of the last attempt */
-	bool is_queued; /* another attempt follows */
+	struct slice queue_scope,
+		queue_key; /* of the message; empty if it was queued again since */
+	int64_t at_us;     /* of the last attempt */
+	bool is_queued;    /* another attempt follows */
 };
 
 /* The stored fields of each. */

@@ -113,6 +113,22 @@ class Delivery(MailShop):
         self.assertLessEqual(max(len(line) for line in stored.read_text().splitlines() if "=?" in line), 76)
         until(lambda: not self.attention("mail_undelivered"), "the item has ended")
 
+    def test_mail_is_retried_after_a_month_and_at_once_for_a_new_address(self):
+        p = self.start(webhooks_retry="1h")
+        self.issue_to("relay@example.org")
+        self.await_attention("mail_undelivered")
+        self.move_to(self.day + datetime.timedelta(35))
+        until(lambda: any(a["payload"]["data"].get("serial") == 1 for a in self.log()), "it is tried again")
+        ask(p, "account", "set", "--email", "a@example.org")
+        self.smtp.await_one("Invoice 1")
+
+    def test_an_address_that_a_tenant_enters_raises_no_item(self):
+        p = self.start()
+        key = p.cli("key", "create", "--owner", "acme", "--role", "owner-admin").stdout.strip()
+        p.cli("account", "set", "--email", "relay@example.org", PINFOLD_KEY=key)
+        until(lambda: [attempt["result"] for attempt in self.log()] == ["abandoned"], "the code is given up")
+        self.assertFalse(self.attention("mail_failing") or self.attention("mail_undelivered"))
+
     def test_a_slow_server_gets_one_copy_and_a_mute_one_three(self):
         self.start(webhooks_timeout="1s")
         self.issue_to("slow@example.org")
@@ -218,7 +234,8 @@ class Mail(MailShop):
         for owner in ("acme", "gone"):
             until(lambda o=owner: self.account(o)["removal_date"] == "2031-01-19", "the date has moved")
         until(lambda: any("2031-01-19" in text_of(m) for m in self.smtp.messages("Final notice")), "it is mailed")
-        self.assertEqual(len(self.smtp.messages("Final notice")), 2)
+        until(lambda: len(self.smtp.messages("Final notice")) == 2, "the notice of the new date follows")
+        self.assertEqual(len({message["Message-ID"] for message in self.smtp.messages("Final notice")}), 1)
         self.assertIn("refused", {attempt["result"] for attempt in self.log()})
         self.pass_days(6, "acme", "gone")
         self.assertTrue(ask(p, "pin", "ls"))

@@ -167,7 +167,7 @@ static struct send_result mail(const struct courier *c, struct doc_name name,
 {
 	struct mail_lease lease = { .courier = c, .name = name, .renew_at = US_PER_S };
 
-	return mailer_send(c, message,
+	return mailer_send(c, name, message,
 			   &(struct smtp_patience){
 				   .clock = c->docs.clock, .goes_on = renew_lease, .ctx = &lease });
 }
@@ -189,7 +189,7 @@ static bool note_health(struct progress *p, const struct webhook_message *messag
 		r->outcome == SEND_FAILED && (p->failing || message->attempt >= ATTEMPTS_BAD);
 	char why[sizeof(r->why.text)] = "";
 
-	if (failing == p->failing || r->outcome == SEND_SKIPPED)
+	if (failing == p->failing || r->outcome == SEND_SKIPPED || r->is_tenants)
 		return true;
 	p->failing = failing;
 	if (failing && r->why.code)

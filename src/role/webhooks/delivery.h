@@ -26,6 +26,7 @@ bool delivery_take_turn(struct turn *turn, struct err *err) MUST_CHECK;
 struct send_result {
 	enum { SEND_FAILED, SEND_ACCEPTED, SEND_REFUSED, SEND_SKIPPED, SEND_NOT_NEEDED } outcome;
 	bool is_unconfirmed; /* it has failed, but the mail may arrive */
+	bool is_tenants;     /* it has failed for an address that nobody has confirmed */
 	bool is_last;        /* it has failed, and must not be repeated */
 	long status;         /* of HTTP or SMTP; 0: no reply */
 	int64_t pause_us;    /* that the receiver has asked for */

@@ -125,10 +125,13 @@ static struct send_result send_mail(const struct courier *courier, struct smtp_m
 }
 
 /* A message does not end undelivered without its record. */
-static void record_outcome(const struct documents *docs, const struct webhook_message *message,
-			   const struct smtp_message *mail, struct send_result *r)
+static void record_outcome(const struct documents *docs, struct doc_name name,
+			   const struct webhook_message *message, const struct smtp_message *mail,
+			   struct send_result *r)
 {
 	const struct undelivered_mail record = { .message = *message,
+						 .queue_scope = name.scope,
+						 .queue_key = name.key,
 						 .address = mail->to,
 						 .subject = mail->subject,
 						 .reason = r->why.text,
@@ -146,7 +149,8 @@ static void record_outcome(const struct documents *docs, const struct webhook_me
 	}
 }
 
-struct send_result mailer_send(const struct courier *courier, const struct webhook_message *message,
+struct send_result mailer_send(const struct courier *courier, struct doc_name name,
+			       const struct webhook_message *message,
 			       const struct smtp_patience *patience)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -169,8 +173,17 @@ struct send_result mailer_send(const struct courier *courier, const struct webho
 		return r;
 	if (!mail.subject)
 		return (struct send_result){ .outcome = SEND_NOT_NEEDED };
+	if (!strcmp(message->type,
+		    "debt.final_notice")) /* a late one already has the text of the next */
+		mail.id = "";
 	r = send_mail(courier, mail, patience, mem);
 	r.is_last = r.is_unconfirmed && message->unconfirmed + 1 >= UNCONFIRMED_MAX;
-	record_outcome(&courier->docs, message, &mail, &r);
+	/* A tenant may enter any address, so its refusal says nothing about the mail server. */
+	if (!strcmp(message->type, "account.confirm_email") && r.outcome == SEND_FAILED &&
+	    r.pause_us == 0) {
+		r.is_tenants = true;
+		r.is_last |= r.status >= 500 || message->attempt > DEFERRALS_USUAL;
+	}
+	record_outcome(&courier->docs, name, message, &mail, &r);
 	return r;
 }

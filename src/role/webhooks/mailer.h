@@ -12,5 +12,6 @@
 bool mailer_open(const struct courier *courier, struct err *err) MUST_CHECK;
 
 /* One attempt. */
-struct send_result mailer_send(const struct courier *courier, const struct webhook_message *message,
+struct send_result mailer_send(const struct courier *courier, struct doc_name name,
+			       const struct webhook_message *message,
 			       const struct smtp_patience *patience);

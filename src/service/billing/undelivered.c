@@ -5,7 +5,7 @@
 
 #define NOTICE    "notice"
 #define KEEP_US   (93 * US_PER_DAY)
-#define QUEUED_US (2 * US_PER_DAY) /* a message without an attempt for so long has expired */
+#define QUEUED_US (2 * US_PER_DAY) /* a queued message gets an attempt within this time */
 
 static struct doc_name name_of(struct slice owner, const char *topic, struct arena *mem)
 {
@@ -27,7 +27,7 @@ static const char *topic_of(const struct webhook_message *m)
 {
 	if (webhook_selects(SLICE_LIT("debt"), m->type))
 		return NOTICE;
-	if (!strcmp(m->type, "invoice.failed"))
+	if (!strcmp(m->type, "invoice.failed") || !strcmp(m->type, "invoice.refund"))
 		return "";
 	return doc_string(json_object_get(m->payload, "data"), "number");
 }
@@ -95,40 +95,63 @@ struct review {
 	bool queued;
 };
 
-static bool forget_if_settled(const struct documents *docs, const struct webhook_message *m,
-			      struct err *err)
+static bool is_still_owed(const struct documents *docs, const struct webhook_message *m, bool *out,
+			  struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct ledger ledger;
 
 	if (!invoices_read(docs, owner_of(m), mem, &ledger, err))
 		return false;
-	for (const struct invoice *inv = ledger.at; inv < ledger.at + ledger.n; inv++) {
-		const bool is_its_topic =
-			!strcmp(topic_of(m), NOTICE) || !strcmp(topic_of(m), inv->number);
+	*out = false;
+	for (const struct invoice *inv = ledger.at; inv < ledger.at + ledger.n; inv++)
+		if (!strcmp(topic_of(m), NOTICE) || !strcmp(topic_of(m), inv->number))
+			*out |= inv->standing.status == INVOICE_ISSUED;
+	return true;
+}
 
-		if (is_its_topic && inv->standing.status == INVOICE_ISSUED)
-			return true;
-	}
-	return undelivered_clear(docs, m, err);
+static enum doc_step make_due(void *found, struct doc_edit *edit)
+{
+	*(bool *)found = edit->exists;
+	return json_object_del(edit->body, "due") == 0 ? DOC_PUT : DOC_KEEP;
 }
 
 /* The record stays until the outcome is known.  It is marked first, so that the mail is queued once. */
+static bool send_now(struct review *r, struct undelivered_mail mail, bool is_overdue,
+		     struct err *err)
+{
+	const struct doc_name name = { .kind = DOCUMENT_WEBHOOK_QUEUE,
+				       .scope = mail.queue_scope,
+				       .key = mail.queue_key };
+	bool found = false;
+
+	r->queued = true;
+	if (mail.is_queued && name.key.len > 0 &&
+	    !documents_edit(r->docs, name, make_due, &found, err))
+		return false;
+	if (found || (mail.is_queued && !is_overdue))
+		return true;
+	mail.is_queued = true;
+	mail.queue_scope = mail.queue_key = SLICE_LIT("");
+	mail.at_us = clock_wall_us(r->docs->clock);
+	return undelivered_put(r->docs, &mail, err) &&
+	       webhook_requeue(r->docs, r->endpoint, mail.message, err);
+}
+
 static bool review(void *ctx, struct slice owner UNUSED, const struct undelivered_mail *mail,
 		   bool has_moved, struct err *err)
 {
 	struct review *r = ctx;
-	const int64_t now_us = clock_wall_us(r->docs->clock), age_us = now_us - mail->at_us;
-	struct undelivered_mail marked = *mail;
+	const int64_t age_us = clock_wall_us(r->docs->clock) - mail->at_us;
+	const bool is_overdue = mail->is_queued && age_us > QUEUED_US;
+	bool is_owed = true;
 
-	if (!has_moved)
-		return age_us < KEEP_US || forget_if_settled(r->docs, &mail->message, err);
-	if (mail->is_queued && age_us < QUEUED_US)
-		return true;
-	marked.is_queued = r->queued = true;
-	marked.at_us = now_us;
-	return undelivered_put(r->docs, &marked, err) &&
-	       webhook_requeue(r->docs, r->endpoint, mail->message, err);
+	if ((is_overdue || age_us > KEEP_US) &&
+	    !is_still_owed(r->docs, &mail->message, &is_owed, err))
+		return false;
+	if (!is_owed)
+		return undelivered_clear(r->docs, &mail->message, err);
+	return !(has_moved || is_overdue) || send_now(r, *mail, is_overdue, err);
 }
 
 bool undelivered_review(const struct documents *docs, struct slice owner, bool *queued,

@@ -19,7 +19,7 @@ typedef bool undelivered_fn(void *ctx, struct slice owner, const struct undelive
 bool undelivered_each(const struct documents *docs, struct slice owner, undelivered_fn *fn,
 		      void *ctx, struct err *err) MUST_CHECK;
 
-/* Queues the mail of accounts that have a new address, and forgets old mail that asks for nothing any more.  It sets
+/* Sends the mail that has a new address or has expired, and forgets old mail that asks for nothing any more.  It sets
  * *queued if there is something to send. */
 bool undelivered_review(const struct documents *docs, struct slice owner, bool *queued,
 			struct err *err) MUST_CHECK;
