@@ -69,7 +69,9 @@ static void ask_for(struct draft *d, const struct invoice *inv)
 
 static void warn_of_restriction(struct draft *d)
 {
-	if (d->facts->policy.restrict_days > 0 && !d->facts->account.hold)
+	if (d->facts->account.debt.stage >= DEBT_RESTRICTED)
+		PARAGRAPH(d, "You cannot store new content until all overdue invoices are paid.");
+	else if (d->facts->policy.restrict_days > 0 && !d->facts->account.hold)
 		PARAGRAPH(d,
 			  "If it stays unpaid for more than %s after that date, you cannot store "
 			  "new content until you pay.",
@@ -95,6 +97,8 @@ static const char *credit_note(struct draft *d)
 	PARAGRAPH(d, "Credit note %s for %s is attached. It corrects invoice %s in your favour.",
 		  label(d, note), money(d, note, -note->total), invoice_corrected(note, d->mem));
 	tell_rest_of_corrected(d);
+	if (note->standing.paid > 0)
+		PARAGRAPH(d, "We have returned %s to you.", money(d, note, note->standing.paid));
 	if (note->standing.spare > 0)
 		PARAGRAPH(d, "We will take %s off your next invoices.",
 			  money(d, note, note->standing.spare));
@@ -170,6 +174,20 @@ static const char *payment_failed(struct draft *d)
 	ask_for(d, inv);
 	warn_of_restriction(d);
 	return arena_printf(d->mem, "Payment failed for invoice %s", label(d, inv));
+}
+
+/* A refund itself is announced by its credit note. */
+static const char *refund_failed(struct draft *d)
+{
+	const struct invoice_refunds refunds = invoice_refunds(d->invoice, d->mem);
+
+	if (refunds.n == 0 || refunds.at[refunds.n - 1].amount <= 0)
+		return NULL;
+	PARAGRAPH(d,
+		  "Our refund of %s for invoice %s has failed. We will take the amount off your "
+		  "next invoices. If you prefer a transfer, reply with your bank details.",
+		  money(d, d->invoice, refunds.at[refunds.n - 1].amount), label(d, d->invoice));
+	return arena_printf(d->mem, "Refund failed for invoice %s", label(d, d->invoice));
 }
 
 /* ---- debt ---- */
@@ -274,7 +292,7 @@ static const char *collection_ended(struct draft *d)
 	if (d->body.len == 0)
 		PARAGRAPH(d, "None of your invoices is overdue any more. Thank you.");
 	PARAGRAPH(d, "You can store new content, and no removal of your content is planned.");
-	return f->account.debt.stage == DEBT_NONE ? "Our payment reminders no longer apply" : NULL;
+	return f->account.debt.stage == DEBT_NONE ? "We have stopped our payment reminders" : NULL;
 }
 
 /* ---- the account ---- */
@@ -345,6 +363,7 @@ static const struct {
 	{ .type = "invoice.sent", .write = invoice },
 	{ .type = "invoice.void", .write = cancelled },
 	{ .type = "invoice.failed", .write = payment_failed },
+	{ .type = "invoice.refund", .write = refund_failed },
 	{ .type = "debt.notice", .write = reminder },
 	{ .type = "debt.restricted", .write = restricted },
 	{ .type = "debt.final_notice", .write = final_notice },

@@ -133,6 +133,16 @@ static void write_invoices(struct book *b)
 	inv->status = INVOICE_ISSUED;
 	pay(b, 0, "119.00");
 	write_letter(b, "invoice.issued", "credit note on a paid invoice");
+	inv = &b->facts.ledger.at[0];
+	inv->refunded = amount("19.00");
+	write_letter(b, "invoice.issued", "credit note for a refund");
+	b->facts.number = inv->number;
+	for (int sign = 1; sign >= -1; sign -= 2) {
+		invoice_record(inv, "refund", 0, b->mem);
+		inv->history[inv->n_history - 1].amount = sign * amount("19.00");
+		inv->refunded = sign > 0 ? amount("19.00") : 0;
+		write_letter(b, "invoice.refund", sign > 0 ? "it has succeeded" : "it has failed");
+	}
 }
 
 static void write_debt(struct book *b)

@@ -264,7 +264,7 @@ class Mail(MailShop):
         p.stop()
         self.smtp.start()
         self.move_to(self.day + datetime.timedelta(1))
-        self.smtp.await_one("no longer apply")
+        self.smtp.await_one("stopped our payment reminders")
         stays(lambda: len(self.smtp.messages()) == 2, "no notice is sent", 2)
 
     def test_lost_pins_and_the_quota_each_make_one_mail(self):

@@ -305,8 +305,9 @@ static bool take_mail_settings(void *ours, struct webhook *endpoint, struct aren
 
 bool endpoints_add_mail(const struct documents *docs, const char *server, struct err *err)
 {
-	static const char *const events[] = { "invoice.issued", "invoice.sent", "invoice.void",
-					      "invoice.failed", "debt",         "account" };
+	static const char *const events[] = { "invoice.issued", "invoice.sent",   "invoice.void",
+					      "invoice.failed", "invoice.refund", "debt",
+					      "account" };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct webhook mail = { .id = WEBHOOK_MAIL,
 				.owner = "",
