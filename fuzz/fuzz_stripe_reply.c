@@ -7,7 +7,7 @@
 static struct buf last_url;
 static json_t *last_reply; /* about an invoice */
 
-/* Ids from replies go into URLs and forms.  A repeated URL means that paging does not advance. */
+/* Ids from replies go into URLs and forms.  A repeated query means that paging does not advance. */
 static void exchange(const struct fetch_request *request, struct slice reply)
 {
 	const char *path = request->url + strlen("https://stripe.invalid");
@@ -16,7 +16,7 @@ static void exchange(const struct fetch_request *request, struct slice reply)
 	assert(slice_starts_with(url, "https://stripe.invalid/v1/") && !strpbrk(path, " #\r\n"));
 	assert(!strstr(path, "//") && !strchr("/=", url.ptr[url.len - 1]));
 	assert(!memmem(request->body.ptr, request->body.len, "=&", 2));
-	assert(!slice_eq(url, buf_slice(&last_url)));
+	assert(!strchr(path, '?') || !slice_eq(url, buf_slice(&last_url)));
 	last_url.len = 0;
 	buf_add_slice(&last_url, url);
 	if (!strstr(path, "/invoices"))

@@ -53,7 +53,8 @@ static void call_provider(const struct documents *docs, uint8_t choice)
 			  json_loads(verb == VERB_SEND ? "{}" : running->payment, 0, NULL));
 	const struct account account = { "ap@example.org",
 					 "0x1111111111111111111111111111111111111111",
-					 verb == VERB_SEND ? "" : "cus_1" };
+					 verb == VERB_SEND ? "" : "cus_1",
+					 .buyer = invoice_blank().buyer };
 	struct invoice invoice;
 	struct ledger ledger = { &invoice, 1 };
 	struct provider_call call = { &options, docs, NULL, mem, &ledger, &invoice, &account };
@@ -65,10 +66,10 @@ static void call_provider(const struct documents *docs, uint8_t choice)
 	ledger_settle(&ledger);
 	call.report = (struct provider_report){ .verb = verb, .request = invoice.request };
 	provider_run(&call);
-	if (!*call.report.request.error)
+	if (!*call.report.request.error || call.report.was_read)
 		running->check(&call);
 	invoice_observe(&invoice, &call.report, HARNESS_NOW_S * US_PER_S, mem);
-	assert(!*call.report.request.error || invoice.n_payments == 0);
+	assert(!*call.report.request.error || call.report.was_read || invoice.n_payments == 0);
 }
 
 void provider_harness_run(const struct provider_script *script, struct slice input)
