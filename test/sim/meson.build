@@ -61,7 +61,7 @@ test('sim reduces a kept DAG to the root that is wanted', pinfold_sim, args: ['-
   suite: ['sim', 'more'], timeout: 300)
 test('sim repeats a first measurement that has failed', pinfold_sim, args: ['--seed', '2233'],
   suite: ['sim', 'more'], timeout: 300)
-test('sim limits a fetch whose earlier blocks are lost', pinfold_sim, args: ['--seed', '2269'],
+test('sim limits fetches on a node with two workers', pinfold_sim, args: ['--seed', '2269'],
   suite: ['sim', 'more'], timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',
   timeout: 0, is_parallel: false)

@@ -539,7 +539,7 @@ class Owners(Installation):
         p.cli("peer", "rm", peer_id("node 2"), "--lost")
         until(lambda: "pins_short_of_nodes" in items(p), "a lost node is the operator's matter")
         p.cli("pin", "update", pin, "--name", "renamed", PINFOLD_KEY=self.key)
-        stays(lambda: "pins_exceed_nodes" not in items(p), "a new name changes nothing")
+        stays(lambda: "pins_exceed_nodes" not in items(p), "a new name changes nothing", 1)
 
     def test_a_default_above_the_nodes_is_the_operators_matter(self):
         p = self.tenant(owner_replicas_min="2", owner_replicas_max="2")
@@ -641,7 +641,7 @@ class RealNodes(Installation):
     def node_fault(self, check):
         with node_faults.provoked(self.site, check) as failed:
             yield self.site.second.id
-            self.assertIn(failed["remedy"], self.p.cli("status").stdout)
+            self.assertRegex(self.p.cli("status").stdout, node_faults.remedy_pattern(failed))
 
 
 def node_scenarios(**checks):

@@ -169,7 +169,7 @@ class Corrections(Shop):
         await_payment(self.issue(10, "evm", "--included", "1GiB"), "open")
         page = p.cli("invoice", "show", "1", "--html").stdout
         self.assertRegex(
-            page, f"(?s)Recipient<td>{SHOP}.*Amount<td>20.00 USDC.*chain 1<.*Token<td>USDC, contract {TOKEN}"
+            page, f"(?s)Recipient<td>{SHOP}.*Amount<td>20.00 USDC.*chain ID 1.<.*Token<td>USDC, contract {TOKEN}"
         )
         self.assertIn("Included storage", page)
         self.assertNotIn("Reference<td>2031-01-001", page)

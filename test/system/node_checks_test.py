@@ -37,7 +37,8 @@ class Site(servers.Story):
             self.assertIn(SAYS[name][0], check["detail"])
             self.assertIn(SAYS[name][1], check["remedy"])
             self.assertIn(check["detail"], self.p.cli("peer", "ls").stdout)
-            self.assertIn(check["remedy"], self.p.cli("peer", "check", self.second.id, code=1).stdout)
+            shown = self.p.cli("peer", "check", self.second.id, code=1).stdout
+            self.assertRegex(shown, node_faults.remedy_pattern(check))
         self.p.cli("peer", "check")
 
 

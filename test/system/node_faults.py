@@ -12,6 +12,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import select
 
 import servers
@@ -134,6 +135,11 @@ def hash_on_read(site, broken):
 
 def storage_max(site, broken):
     site.second.configure("Datastore.StorageMax", "10GB" if broken else "20GB")
+
+
+def remedy_pattern(check):
+    """The size that it suggests follows the free space of the disk, which other tests change."""
+    return re.sub(r"\d+MB", r"\\d+MB", re.escape(check["remedy"]))
 
 
 def disk(site, broken):

@@ -83,7 +83,7 @@ class Operations(WithNodes):
         report = p.cli("peer", "verify", "1", "--wait").stdout
         self.assertIn("6 pins found (1 foreign, 0 stray), 3 lost, 3 repaired", report)
         self.assertLessEqual(set(cids), set(node.pins()))
-        self.assertEqual(p.log.read_text().count(f"node {p.peers()[0]['id']} lost 3 pins; 3 repaired"), 1)
+        self.assertEqual(p.log.read_text().count(f"node {p.peers()[0]['number']} lost 3 pins; 3 repaired"), 1)
         node.order("lose", arg=cids[0])
         node.fault("fail", on="pin/add", text="no space left on device")
         self.assertIn("1 lost, 0 repaired", p.cli("peer", "verify", "1", "--wait", code=1).stdout)

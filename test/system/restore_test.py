@@ -217,7 +217,7 @@ class Billing(servers.Story):
             return (len(ask(p, "pin", "ls")), len(ask(p, "invoice", "ls")), debt()) == (1, 1, (8, "restricted"))
 
         stays(nothing_happens, "billing waits", 2)
-        self.assertIn("no debt is collected.\n    Run: pinfold resume", p.cli("status").stdout)
+        self.assertRegex(p.cli("status").stdout, "no debt is collected.*--last-serial.\n    Run: pinfold resume")
         self.assertIn("billing resume", p.cli("invoice", "issue", "--owner", "acme", code=1).stderr)
         p.cli("drift", "--release")
         until(lambda: "restored" not in p.ask("GET", "/v1/status").json, "restore mode is over")
