@@ -158,7 +158,9 @@ const char *ledger_to_replace(const struct ledger *l, const char *period, struct
 {
 	const char *list = "";
 
-	for (const struct invoice *inv = l->at; inv < l->at + l->n; inv++) {
+	for (size_t i = 0; i < l->n; i++) {
+		const struct invoice *inv = &l->at[i];
+
 		if (inv->kind != KIND_INVOICE || strcmp(inv->period, period) != 0)
 			continue;
 		if (is_cancelled(l, inv) && !is_replaced(l, invoice_label(inv, mem), mem))
