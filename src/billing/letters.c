@@ -303,7 +303,7 @@ static const char *pins_lost(struct draft *d)
 		  "We are sorry: we no longer have a complete copy of %s that you store with us. "
 		  "Lost content is not charged.",
 		  counted((uint64_t)d->facts->pins, "item").text);
-	PARAGRAPH(d, "If you have the files, please upload them again. Whoever manages your "
+	PARAGRAPH(d, "If you have the files, please upload them again. The administrator of your "
 		     "storage finds them marked as lost on the Pins page of our web console.");
 	return "Stored content was lost";
 }
@@ -347,7 +347,7 @@ static const char *confirmation(struct draft *d)
 		     "storage account. Its confirmation code is:");
 	PARAGRAPH(d, "    %s", code);
 	PARAGRAPH(d,
-		  "Whoever manages the account enters the code on the Billing page of our web "
+		  "The administrator of the account enters the code on the Billing page of our web "
 		  "console, or runs: pinfold account set --email-code %s",
 		  code);
 	PARAGRAPH(d, "If you do not know this account, ignore this message. You will get no "

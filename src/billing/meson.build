@@ -7,7 +7,7 @@ billing = declare_dependency(
     include_directories: inc, dependencies: billing_needs),
   include_directories: inc, dependencies: billing_needs)
 
-foreach t : ['debt', 'email_address', 'ledger', 'money', 'price', 'traffic_price']
+foreach t : ['debt', 'email_address', 'ledger', 'money', 'price', 'traffic_price', 'warned']
   test('billing/' + t, executable('billing_' + t + '_test', t + '_test.c', dependencies: [billing, cmocka]),
     suite: 'unit')
 endforeach
