@@ -7,21 +7,7 @@
 #include "base/leb128.h"
 #include "dag/block_hash.h"
 #include "dag/protobuf_wire.h"
-
-enum {
-	FIELD_TYPE = 1,
-	FIELD_DATA,
-	FIELD_FILE_SIZE,
-	FIELD_PART_SIZES,
-	FIELD_HASH,
-	FIELD_FANOUT,
-	FIELD_MODE,
-	FIELD_MTIME
-};
-enum { TYPE_RAW, TYPE_DIRECTORY, TYPE_FILE, TYPE_METADATA, TYPE_SYMLINK, TYPE_SHARD };
-
-#define HASH_MURMUR3 0x22
-#define FANOUT_MAX   1024
+#include "dag/unixfs_wire.h"
 
 struct message {
 	bool has_type, has_size;
@@ -147,7 +133,7 @@ bool unixfs_decode(const struct cid *cid, struct slice block, struct unixfs_node
 	}
 }
 
-static struct slice encode_leaf(struct slice data, uint64_t type, struct buf *out)
+struct slice unixfs_encode_leaf(struct slice data, uint64_t type, struct buf *out)
 {
 	const size_t head_len = 1 + leb128_len(data.len); /* of the data, and also of its size */
 
@@ -169,7 +155,7 @@ bool unixfs_make_leaf(const struct cid *cid, struct slice data, struct buf *scra
 	if (cid_codec(cid) != CODEC_DAG_PB)
 		return cid_codec(cid) == CODEC_RAW && block_matches(cid, data);
 	for (size_t i = 0; i < ARRAY_LEN(types); i++) {
-		*block = encode_leaf(data, types[i], scratch);
+		*block = unixfs_encode_leaf(data, types[i], scratch);
 		if (block_matches(cid, *block))
 			return true;
 	}
