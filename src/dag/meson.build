@@ -4,6 +4,10 @@ dag = declare_dependency(
   link_with: static_library('dag',
     'block_hash.c',
     'block_links.c',
+    'build.c',
+    'build_directory.c',
+    'build_file.c',
+    'build_tree.c',
     'dag_pb.c',
     'protobuf_wire.c',
     'survey.c',
@@ -14,3 +18,4 @@ dag = declare_dependency(
 
 test('dag/walk', executable('dag_walk_test', 'walk_test.c', dependencies: [dag, cmocka]), suite: 'unit')
 test('dag/block_links', executable('block_links_test', 'block_links_test.c', dependencies: [dag, cmocka]), suite: 'unit')
+test('dag/build', executable('dag_build_test', 'build_test.c', dependencies: [dag, cmocka]), suite: 'unit')
