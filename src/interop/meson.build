@@ -1,11 +1,14 @@
 csv = meson.get_compiler('c').find_library('csv', has_headers: 'csv.h')
 
-interop_needs = [base, model, json, csv]
+interop_needs = [base, model, json, auth, dag, csv]
 interop = declare_dependency(
   link_with: static_library('interop',
     'car_blocks.c',
+    'car_form.c',
+    'car_position.c',
     'car_reader.c',
     'cluster_pin_json.c',
+    'form_dag.c',
     'import_pin.c',
     'import_repair.c',
     'list_csv.c',
@@ -15,13 +18,14 @@ interop = declare_dependency(
     'list_reader.c',
     'list_text.c',
     'multipart.c',
+    'quoted_printable.c',
     'settings_json.c',
     'tar.c',
     'upload_body.c',
     include_directories: inc, dependencies: interop_needs),
   include_directories: inc, dependencies: interop_needs)
 
-foreach t : ['car_blocks', 'cluster_pin_json', 'list_reader', 'settings_json', 'tar', 'upload_body']
+foreach t : ['car_blocks', 'cluster_pin_json', 'form_dag', 'list_reader', 'settings_json', 'tar', 'upload_body']
   test('interop/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [interop, cmocka]), suite: 'unit')
 endforeach

@@ -128,6 +128,8 @@ static bool begin_part(struct multipart *m, struct slice head, struct err *err)
 		}
 		if (is_word(name, "Content-Type"))
 			part.type = text_trim(value);
+		if (is_word(name, "Content-Transfer-Encoding"))
+			part.is_quoted_printable = is_word(value, "quoted-printable");
 		buf_add_slice(&others, line);
 		buf_add_str(&others, "\r\n");
 	}

@@ -12,7 +12,8 @@ struct multipart_part { /* valid during the callback */
 	struct slice filename; /* ptr NULL: the part has none */
 	bool filename_decoded; /* it came from filename*, whose escapes are not ambiguous */
 	struct slice type;     /* empty: none */
-	struct slice headers;  /* all but Content-Disposition, each with its CRLF */
+	bool is_quoted_printable;
+	struct slice headers; /* all but Content-Disposition, each with its CRLF */
 };
 
 struct multipart_handler {
