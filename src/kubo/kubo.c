@@ -14,6 +14,8 @@
 #define MINOR_PIN_NAMES          26u
 #define MINOR_SINGLE_PIN_NAME    38u
 #define MINOR_DROP_BLOCKS        39u
+#define MINOR_PIN_BYTES          40u
+#define MINOR_BUILDER            43u
 #define MINOR_CONCURRENT_LISTING 41u
 
 static const struct kind {
@@ -46,6 +48,8 @@ static const struct kind {
 			    .to_cid = true,
 			    .limits = { .stall_us = 2 * US_PER_MIN } },
 	[KUBO_FILES_RM] = { .name = "files/rm", .limits = { .timeout_us = US_PER_MIN } },
+	[KUBO_HASH_ON_READ] = { .name = "config", .limits = { .timeout_us = 10 * US_PER_S } },
+	[KUBO_PROCESS] = { .name = "debug/vars", .limits = { .timeout_us = 10 * US_PER_S } },
 	[KUBO_SELF_TEST] = { .name = "self-test",
 			     .cid = true,
 			     .addr = true,
@@ -143,6 +147,16 @@ bool kubo_check_agent(const char *agent, bool needs_names, struct err *err)
 bool kubo_listing_blocks_pins(const char *agent)
 {
 	return minor_version(agent) < MINOR_CONCURRENT_LISTING;
+}
+
+bool kubo_matches_builder(const char *agent)
+{
+	return minor_version(agent) == MINOR_BUILDER;
+}
+
+bool kubo_reports_pin_bytes(const char *agent)
+{
+	return minor_version(agent) >= MINOR_PIN_BYTES;
 }
 
 bool kubo_can_drop_blocks(const char *agent)

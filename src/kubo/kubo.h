@@ -34,6 +34,7 @@
 #include "base/attr.h"
 #include "base/cleanup.h"
 #include "base/err.h"
+#include "kubo/process.h"
 
 #define KUBO_CID_MAX     512  /* bytes of a CID's text, without NUL */
 #define KUBO_NAME_MAX    255  /* bytes of a pin's name: Kubo's own limit */
@@ -70,6 +71,8 @@ enum kubo_kind {
 	KUBO_FILES_RM, /* name: removes the MFS entry or directory with that path, if it exists */
 	KUBO_DAG_FIND, /* cid, to_cid: whether a local block of that DAG links to the other CID: done.found */
 	KUBO_SELF_TEST, /* test, nonce, the cid and name of its pin, and the node's peer id as addr: see self_tests.h */
+	KUBO_HASH_ON_READ, /* whether its configuration file has Datastore.HashOnRead: done.is_set */
+	KUBO_PROCESS,      /* done.process */
 	KUBO_N_KINDS
 };
 
@@ -184,6 +187,8 @@ struct kubo_done {
 			const char *
 				undecodable; /* the CID of a block that has failed it; may be NULL */
 		};
+		bool is_set;                   /* HASH_ON_READ */
+		struct kubo_process process;   /* PROCESS */
 		bool found;                    /* DAG_FIND, also when it failed later */
 		struct kubo_verified verified; /* REPO_VERIFY */
 		struct kubo_check check;       /* DAG_EXPORT, also when it failed */
@@ -255,6 +260,12 @@ bool kubo_can_drop_blocks(const char *agent);
  * has no pin names.  Before 0.38 it does not return the name of a single pin, which matters if
  * `needs_names`.  An unknown agent passes.  ERR_INVALID names the version and the remedy.  Pure. */
 bool kubo_check_agent(const char *agent, bool needs_names, struct err *err) MUST_CHECK;
+
+/* True for the releases whose `add` gives the same CIDs as dag/build.h.  Pure. */
+bool kubo_matches_builder(const char *agent);
+
+/* True from Kubo 0.40 on, whose pin/add reports the bytes that it has read.  Pure. */
+bool kubo_reports_pin_bytes(const char *agent);
 
 /* True for Kubo before 0.43, which has published vulnerabilities.  Pure. */
 bool kubo_is_vulnerable(const char *agent);

@@ -11,7 +11,7 @@
 static const char *const fixed[PROBE_COMMANDS] = {
 	[PROBE_VERSION] = "version",
 	[PROBE_REPO] = "repo/stat?size-only=true",
-	[PROBE_HASH_ON_READ] = "config?arg=Datastore.HashOnRead",
+	[PROBE_HASH_ON_READ] = PROBE_HASH_ON_READ_COMMAND,
 	[PROBE_IMPORT] = "config?arg=Import",
 	[PROBE_NO_FETCH] = "config?arg=Gateway.NoFetch",
 	[PROBE_ROUTING] = "config?arg=Routing.Type",

@@ -31,6 +31,8 @@ enum kubo_probe {
 #define KUBO_PROBES          (PROBE_COMMANDS + KUBO_NEEDED_COMMANDS)
 #define PROBE_BODY_BYTES     ((size_t)2 << 20) /* twice the default limit of nginx */
 
+#define PROBE_HASH_ON_READ_COMMAND "config?arg=Datastore.HashOnRead"
+
 /* The one probe that is a GET beside /api/v0: Go's expvar page, which Kubo serves on its RPC port. */
 #define PROBE_EXPVAR "debug/vars"
 

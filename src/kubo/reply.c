@@ -310,6 +310,13 @@ static bool read_verify(struct reply *r, const json_t *obj)
 	return true;
 }
 
+static bool read_flag(struct reply *r, const json_t *obj)
+{
+	r->done->is_set = json_is_true(json_object_get(obj, "Value"));
+	r->complete = json_is_boolean(json_object_get(obj, "Value"));
+	return r->complete;
+}
+
 /* The reply is empty, or a CAR, which is never split into lines. */
 static bool read_no_line(struct reply *r UNUSED, const json_t *obj UNUSED)
 {
@@ -337,6 +344,8 @@ static bool (*const read_kind[KUBO_N_KINDS])(struct reply *, const json_t *) = {
 	[KUBO_FILES_RM] = read_no_line,
 	[KUBO_DAG_FIND] = read_no_line,
 	[KUBO_SELF_TEST] = read_no_line,
+	[KUBO_HASH_ON_READ] = read_flag,
+	[KUBO_PROCESS] = read_no_line,
 };
 
 static json_t *parse(struct slice text, size_t flags)
@@ -363,7 +372,9 @@ bool reply_line(struct reply *r, struct slice line)
 	const bool adds = r->done->kind == KUBO_PIN_ADD;
 	struct kubo_progress seen;
 
-	if (adds && usual_progress(line, &seen))
+	if (r->done->kind == KUBO_PROCESS)
+		r->complete |= kubo_process_read(line, &r->done->process);
+	else if (adds && usual_progress(line, &seen))
 		note_progress(r, seen);
 	else if (adds && usual_pins(line))
 		r->complete = true;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/percent.h"
+#include "kubo/probes.h"
 #include "kubo/self_tests.h"
 #include "model/root_block.h"
 
@@ -170,6 +171,12 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 		return;
 	case KUBO_SELF_TEST:
 		self_test_command(url, op);
+		return;
+	case KUBO_HASH_ON_READ:
+		buf_add_str(url, PROBE_HASH_ON_READ_COMMAND);
+		return;
+	case KUBO_PROCESS: /* libcurl resolves the dots */
+		buf_add_str(url, "../../" PROBE_EXPVAR);
 		return;
 	case KUBO_N_KINDS:
 		break;

@@ -275,6 +275,8 @@ struct transfer *transfer_for(struct curl_node *node, const struct kubo_op *op, 
 		set_form(t);
 	if (op->kind == KUBO_DAG_EXPORT)
 		curl_easy_setopt(t->easy, CURLOPT_BUFFERSIZE, EXPORT_BUFFER_BYTES);
+	if (op->kind == KUBO_PROCESS)
+		curl_easy_setopt(t->easy, CURLOPT_HTTPGET, 1L);
 	t->started_us = now_us;
 	t->deadline_us = t->limits.timeout_us ? now_us + t->limits.timeout_us : INT64_MAX;
 	transfer_prepare(t);
@@ -289,6 +291,8 @@ void transfer_release(struct transfer *t)
 		transfer_free(t);
 		return;
 	}
+	if (t->op.kind == KUBO_PROCESS)
+		curl_easy_setopt(t->easy, CURLOPT_POSTFIELDS, "");
 	arena_reset(t->mem);
 	t->next = t->node->idle;
 	t->node->idle = t;

@@ -512,6 +512,11 @@ static void run_files_rm(struct call *call, int64_t now_us)
 	answer_ok(call, now_us);
 }
 
+static void refuse_unknown(struct call *call, int64_t now_us)
+{
+	answer(call, KUBO_DENIED, 404, "404 page not found", now_us);
+}
+
 static void (*const run_kind[KUBO_N_KINDS])(struct call *, int64_t) = {
 	[KUBO_ID] = run_small,
 	[KUBO_VERSION] = run_small,
@@ -533,6 +538,8 @@ static void (*const run_kind[KUBO_N_KINDS])(struct call *, int64_t) = {
 	[KUBO_FILES_RM] = run_files_rm,
 	[KUBO_DAG_FIND] = answer_ok,
 	[KUBO_SELF_TEST] = answer_ok,
+	[KUBO_HASH_ON_READ] = refuse_unknown,
+	[KUBO_PROCESS] = refuse_unknown,
 };
 
 static bool cid_breaks(const struct call *call)
