@@ -28,6 +28,10 @@ const struct field scrub_fields[] = {
 	      "A bit for each test that the node has failed. A new worker repeats these.",
 	      .max = UINT32_MAX),
 	FIELD("gc_error", field_chars, gc_error, "Why its last garbage collection has failed."),
+	FIELD("unhashed_at", field_int, unhashed_at,
+	      "When its daemon ran without HashOnRead, by the node's clock, or 1 if that time is "
+	      "not known.",
+	      TIME_RANGE),
 	{ NULL },
 };
 #undef RECORD

@@ -21,6 +21,7 @@ struct scrub_state {
 	/* Failures that a restart of the worker must not hide. */
 	uint32_t failing_tests; /* as in struct node_faults */
 	char gc_error[JOB_REASON_MAX + 1];
+	int64_t unhashed_at; /* see role/worker/hash_trust.h */
 };
 
 /* The stored fields. */

@@ -152,7 +152,7 @@ static bool fetch(struct node *node, struct task *t, struct err *err)
 	t->used_before = node->used_bytes;
 	t->started_at = t->grown_at = node_mono_us(node);
 	t->weigh_at = t->started_at + node->worker->policy.patience_us;
-	t->told_pinning = t->checked = false;
+	t->told_pinning = t->checked = t->is_intact = false;
 	t->grows = true; /* until a look tells otherwise */
 	t->progress = (struct kubo_progress){ 0 };
 	if (t->hidden)
@@ -198,6 +198,14 @@ static enum copy_holding final_holding(const struct task *t)
 	return holding_of_mode(t->copy.mode);
 }
 
+/* `add --wait` orders a check of an uploaded copy that shows none. */
+static const char *check_text(const struct task *t)
+{
+	if (t->repaired)
+		return copy_check_prefix(CHECK_REPAIRED);
+	return t->uploaded && t->is_intact ? copy_check_prefix(CHECK_INTACT) : "";
+}
+
 /* Reports the final state and ends the task. */
 static bool finish(struct node *node, struct task *t, enum copy_state state, enum size_state size,
 		   struct err *err)
@@ -206,9 +214,7 @@ static bool finish(struct node *node, struct task *t, enum copy_state state, enu
 
 	c->attempts = 0;
 	c->failure = FAILURE_NONE;
-	task_set_error(t, slice_str(t->repaired && state == COPY_PINNED
-					    ? copy_check_prefix(CHECK_REPAIRED)
-					    : ""));
+	task_set_error(t, slice_str(state == COPY_PINNED ? check_text(t) : ""));
 	repair_count(node, t);
 	if (state == COPY_PINNED)
 		space_set_leftover(node, t, 0);
@@ -360,6 +366,29 @@ static bool is_upload(struct node *node, const struct task *t)
 	return !t->copy.adopted || known_size_find(node->worker, &t->cid, &bytes);
 }
 
+/* Counts the walk of a new pin as its read-back.  True if the node's setting must be read first. */
+static bool judge_walk(struct node *node, struct task *t)
+{
+	const bool is_read_due = t->uploaded || repair_is_due(node, t);
+	const enum hash_verdict verdict = t->walked && is_read_due && !t->damaged
+						  ? hash_trust_verdict(node)
+						  : HASHES_UNCHECKED;
+
+	t->walked = false;
+	if (verdict == HASHES_CHECKED)
+		t->checked = t->is_intact = true;
+	return verdict == HASHES_ASK_AGAIN;
+}
+
+static bool after_judging_walk(struct node *node, struct task *t, const struct kubo_done *done,
+			       struct err *err)
+{
+	if (!hash_trust_done(node, done, err))
+		return false;
+	t->checked = t->is_intact = hash_trust_verdict(node) != HASHES_UNCHECKED;
+	return node_begin(node, t, err);
+}
+
 /* It is there already. */
 static bool found(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
@@ -369,10 +398,18 @@ static bool found(struct node *node, struct task *t, const struct kubo_done *don
 		return narrow_begin(node, t, &done->pin, err);
 	if (t->anchored)
 		return narrow_unanchor(node, t, err);
+	t->walked |= known_walk_take(node, &t->cid);
+	if (judge_walk(node, t))
+		return node_start(node, t, TASK_JUDGING_WALK,
+				  (struct kubo_op){ .kind = KUBO_HASH_ON_READ }, err);
 	if (repair_is_due(node, t))
 		return repair_begin(node, t, err);
 	if (t->copy.mode != PIN_DIRECT && known_size_find(node->worker, &t->cid, &t->copy.size))
 		return task_settle(node, t, COPY_PINNED, err);
+	if (t->copy.mode != PIN_DIRECT && t->fetched_bytes > 0) {
+		t->copy.size = t->fetched_bytes;
+		return task_settle(node, t, COPY_PINNED, err);
+	}
 	if (!size_fits_mode(t) || t->copy.mode == PIN_DIRECT)
 		return size(node, t, err);
 	return finish(node, t, COPY_PINNED, SIZE_STALE, err);
@@ -469,6 +506,8 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 	if (t->root.fetching && (done->outcome == KUBO_OK || done->outcome == KUBO_ALREADY_PINNED))
 		return node_begin(node, t, err);
 	t->fetched = done->outcome == KUBO_OK;
+	t->walked = t->fetched && done->progress.nodes > 0;
+	t->fetched_bytes = t->fetched && t->copy.mode != PIN_DIRECT ? done->progress.bytes : 0;
 	/* Kubo does not check the blocks that it has, so a fetch alone proves no repair. */
 	if (done->outcome == KUBO_OK && (repair_is_due(node, t) || t->anchored))
 		return node_begin(node, t, err);
@@ -482,6 +521,8 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 		return size(node, t, err);
 	if (done->outcome == KUBO_CANCELED)
 		return after_cancel(node, t, done, err);
+	if (done->outcome == KUBO_CORRUPT)
+		repair_leftover(node);
 	if (done->outcome == KUBO_NOT_LOCAL && owner_is_lost_found(t->owner))
 		return node_fail(node, t, FAILURE_INVALID,
 				 "its blocks are gone, and an entry of " LOST_FOUND
@@ -611,6 +652,8 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 		return widen_done(node, t, done, err);
 	case TASK_COUNTING:
 		return after_count(node, t, done, err);
+	case TASK_JUDGING_WALK:
+		return after_judging_walk(node, t, done, err);
 	case TASK_WAITING:
 	case TASK_CONFIRMING:
 		break;

@@ -90,6 +90,7 @@ static void drop_work(struct node *node)
 	forget_numbers(node);
 	measure_drop_all(node);
 	scrub_drop(&node->scrub);
+	node->hash_trust = (struct hash_trust){ 0 };
 	space_clear_leftovers(node);
 	sources_free(TAKE(node->sources));
 	node->drop_refusal = NULL;
@@ -392,6 +393,7 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		node->scrub.state = reply.scrub;
 	if (!node->scrub.loaded) {
 		node->scrub.state.has_corrupt |= reply.scrub.has_corrupt;
+		node->scrub.state.unhashed_at = reply.scrub.unhashed_at;
 		node->faults.suspected |= reply.scrub.failing_tests & (TEST_BIT(SELF_TESTS) - 1);
 		gc_restore_failure(node, reply.scrub.gc_error);
 	}
@@ -405,7 +407,7 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 	node->report_at = now + w->policy.report_us;
 	if (node->state == NODE_UP)
 		meet_neighbours(node);
-	return true;
+	return !report.wants_scrub || hash_trust_ask(node, err);
 }
 
 static void note_repo(struct node *node, const struct kubo_repo *repo)
@@ -443,6 +445,8 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		direct_pins_take(node, done);
 		return true;
 	}
+	if (done->kind == KUBO_HASH_ON_READ || done->kind == KUBO_PROCESS)
+		return hash_trust_done(node, done, err);
 	if (done->kind == KUBO_PIN_LIST)
 		return inventory_take(node, done, err);
 	if (done->kind == KUBO_DAG_STAT || done->kind == KUBO_BLOCK_STAT)
@@ -495,6 +499,6 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 	else if (!kubo_check_agent(done->who.agent, !node->worker->policy.take_adopted, &old))
 		node_down(node, old.text);
 	else
-		return node_up(node, &done->who, err);
+		return node_up(node, &done->who, err) && hash_trust_ask(node, err);
 	return true;
 }

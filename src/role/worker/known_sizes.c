@@ -2,11 +2,19 @@
  * size that was overwritten is measured as usual. */
 #include "role/worker/node.h"
 
+#define WALK_COUNTS_US US_PER_MIN
+
+/* Kubo reports no bytes if the root was pinned already. */
 void worker_note_size(struct worker *w, uint32_t peer_no, const struct cid *cid, uint64_t bytes)
 {
 	pthread_mutex_lock(&w->lock);
-	w->known_sizes[w->n_known_sizes++ % KNOWN_SIZES] =
-		(struct known_size){ *cid, peer_no, bytes };
+	w->known_sizes[w->n_known_sizes++ % KNOWN_SIZES] = (struct known_size){
+		.cid = *cid,
+		.peer_no = peer_no,
+		.bytes = bytes,
+		.walk_counts_until =
+			bytes > 0 ? clock_mono_us(w->options.clock) + WALK_COUNTS_US : 0
+	};
 	pthread_mutex_unlock(&w->lock);
 	worker_knock(w);
 }
@@ -20,6 +28,24 @@ bool known_size_find(struct worker *w, const struct cid *cid, uint64_t *bytes)
 		found = w->known_sizes[i].bytes > 0 && cid_eq(&w->known_sizes[i].cid, cid);
 		if (found)
 			*bytes = w->known_sizes[i].bytes;
+	}
+	pthread_mutex_unlock(&w->lock);
+	return found;
+}
+
+bool known_walk_take(struct node *node, const struct cid *cid)
+{
+	struct worker *w = node->worker;
+	bool found = false;
+
+	pthread_mutex_lock(&w->lock);
+	for (size_t i = 0; i < KNOWN_SIZES && i < w->n_known_sizes; i++) {
+		struct known_size *known = &w->known_sizes[i];
+
+		if (known->peer_no != node->peer_no || !cid_eq(&known->cid, cid))
+			continue;
+		found |= node_mono_us(node) < known->walk_counts_until;
+		known->walk_counts_until = 0;
 	}
 	pthread_mutex_unlock(&w->lock);
 	return found;

@@ -16,6 +16,7 @@
 
 #include "role/worker/direct_pins.h"
 #include "role/worker/faults.h"
+#include "role/worker/hash_trust.h"
 #include "role/worker/limits.h"
 #include "role/worker/owner_bounds.h"
 #include "role/worker/partial.h"
@@ -153,6 +154,7 @@ struct node {
 
 	/* blocks */
 	struct scrub scrub;
+	struct hash_trust hash_trust;
 	bool deep_ordered;                   /* under the worker's lock */
 	struct scrub_counts verify_scrubbed; /* the counters when the verification began */
 	unsigned n_repairing;                /* tasks */
@@ -192,16 +194,20 @@ struct node {
 
 LIST_HEAD(call_list, call);
 
-#define KNOWN_SIZES 64
+#define KNOWN_SIZES 256
 
 struct known_size {
 	struct cid cid;
 	uint32_t peer_no;
 	uint64_t bytes;
+	int64_t walk_counts_until; /* mono; 0: its pin/add has not read the blocks */
 };
 
 /* Sets *bytes if worker_note_size() was recently called for this CID. */
 bool known_size_find(struct worker *w, const struct cid *cid, uint64_t *bytes);
+
+/* True, once, if the pin/add of an upload has just read all blocks of this CID on the node. */
+bool known_walk_take(struct node *node, const struct cid *cid);
 
 /* Restarts the node's fetches, running or waiting, of content that has just been uploaded to it. */
 void known_sizes_step(struct node *node);
@@ -451,6 +457,8 @@ bool repair_done(struct node *node, struct task *task, const struct kubo_done *d
 		 struct err *err) MUST_CHECK;
 /* Tries a damaged task again at once. */
 void repair_hurry(struct node *node, struct task *task);
+/* A fetch has met a corrupt block, which may belong to no copy. */
+void repair_leftover(struct node *node);
 /* Has Kubo delete corrupt blocks when that is wanted and due. */
 bool repair_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 void repair_dropped(struct node *node, const struct kubo_done *done);
@@ -676,3 +684,6 @@ bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err) 
  * without a new generation, and their creation times do not order those changes (rule R1).  If the
  * store cannot be read, the task stays as it is. */
 void sync_refresh_requests(struct node *node, struct task *task);
+
+/* Whether another node holds the content of a task.  False also if the store cannot be read. */
+bool sync_has_source(struct node *node, const struct task *task);

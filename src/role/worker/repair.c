@@ -134,6 +134,7 @@ bool repair_begin(struct node *node, struct task *t, struct err *err)
 			err))
 		return false;
 	node->n_repairing++;
+	t->started_at = node_mono_us(node);
 	return true;
 }
 
@@ -160,6 +161,7 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 	/* Content that Kubo cannot export is not checked, as in a scrub. */
 	t->checked = done->outcome == KUBO_OK ||
 		     (!t->damaged && !done->check.block && done->outcome != KUBO_CANCELED);
+	t->is_intact = done->outcome == KUBO_OK;
 	if (done->outcome == KUBO_OK)
 		recent_note(&node->scrub.queue, &t->cid, (enum pin_mode)t->copy.mode, RECENT_WHOLE,
 			    node_mono_us(node));
@@ -191,6 +193,12 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 	if (node->drop_refusal)
 		return give_up(node, t, node->drop_refusal, err);
 	return node_fail(node, t, FAILURE_OTHER, "waiting for Kubo to delete corrupt blocks", err);
+}
+
+void repair_leftover(struct node *node)
+{
+	scrub_note_corrupt(node, true);
+	node->drop_wanted |= kubo_can_drop_blocks(node->agent);
 }
 
 void repair_hurry(struct node *node, struct task *t)

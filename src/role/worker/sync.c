@@ -178,3 +178,18 @@ void sync_refresh_requests(struct node *node, struct task *task)
 	if (found && msg.copy.gen == task->copy.gen && msg.owner.len > 0)
 		task_set_requests(task, &msg);
 }
+
+bool sync_has_source(struct node *node, const struct task *task)
+{
+	struct unpin_check check = { .cid = cid_slice(&task->cid) };
+	struct worker *w = node->worker;
+	struct err err;
+
+	if (node_mono_us(node) < w->refresh_paused_until)
+		return false;
+	if (cluster_check_unpins(w->options.cluster, node->peer_no, &check, 1, w->mem, &err))
+		return check.n_witnesses > 0;
+	log_err(LOG_DEBUG, &err, "cannot look for the sources of a fetch");
+	w->refresh_paused_until = node_mono_us(node) + REFRESH_PAUSE_US;
+	return false;
+}

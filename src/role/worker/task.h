@@ -28,7 +28,8 @@ enum task_step {
 	TASK_UNANCHORING,
 	TASK_READING_ROOT, /* the steps of widen.c */
 	TASK_SIZING_ROOT,
-	TASK_COUNTING, /* dag/stat of an unfinished DAG: see partial.h */
+	TASK_COUNTING,     /* dag/stat of an unfinished DAG: see partial.h */
+	TASK_JUDGING_WALK, /* the node's HashOnRead: see hash_trust.h */
 };
 
 struct task_partial { /* what all its fetches have found: see partial.h */
@@ -109,9 +110,13 @@ struct task {
 	bool damaged;                  /* see repair_count() */
 	bool repaired;                 /* its damage is gone */
 	bool checked;                  /* its blocks were read after the fetch */
+	bool is_intact;                /* and all of them matched their hashes */
 	bool read_first;               /* as in its assignment */
 	bool fetched;                  /* its own pin/add has made the pin */
-	bool uploaded;                 /* its pin is new, and was made by an upload */
+	bool walked;            /* the pin/add that has just made its pin has read every block */
+	bool has_stood_still;   /* one of its fetches got nothing for 10 s */
+	bool uploaded;          /* its pin is new, and was made by an upload */
+	uint64_t fetched_bytes; /* the size of the DAG, if its own pin/add has reported that */
 	uint64_t anchor_nonce;
 	bool anchored;    /* narrow.c has pinned its anchor */
 	bool doubts_mode; /* it ends without a report unless our pin is recursive */

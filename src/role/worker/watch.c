@@ -5,6 +5,7 @@
 
 #define TELL_US      (300 * US_PER_MS) /* a fetch that lasts so long is reported as running */
 #define LATE_TELL_US (2 * US_PER_MIN)  /* the same, after a long wait */
+#define RESTART_US   (10 * US_PER_S)
 #define LONG_WAIT_US (DEFER_ASSIGNED_US * 2 / 3) /* a report may then miss the short path */
 
 static void move(struct node *node, struct task *t, bool patient)
@@ -71,6 +72,34 @@ static int64_t report_delay(const struct node *node, const struct task *t)
 	return waited_long && may_be_cluster && t->copy.stamp == 0 ? LATE_TELL_US : TELL_US;
 }
 
+/* Bitswap sometimes loses a request between our own nodes, and a new session repeats it. */
+static void restart_if_still(struct node *node, struct task *t, int64_t now)
+{
+	if (t->has_stood_still || now - t->grown_at < RESTART_US)
+		return;
+	t->has_stood_still = true;
+	if (!sync_has_source(node, t))
+		return;
+	t->renewed = true; /* no failure of its own */
+	kubo_cancel(node->worker->options.kubo, t->op);
+}
+
+/* Its owner can read an upload from the first report on, so a long read-back does not hold that up. */
+static bool watch_read_back(struct node *node, struct task *t, int64_t now, int64_t *due_us,
+			    struct err *err)
+{
+	const int64_t tell_at = t->started_at + TELL_US;
+
+	if (t->told_pinning || !repair_reads_first(t))
+		return true;
+	if (now < tell_at) {
+		*due_us = tell_at < *due_us ? tell_at : *due_us;
+		return true;
+	}
+	t->told_pinning = true;
+	return node_report(node, t, COPY_PINNING, err);
+}
+
 /* Looks at one fetch; *next: when to look again. */
 static bool watch(struct node *node, struct task *t, int64_t now, int64_t *next, struct err *err)
 {
@@ -87,6 +116,7 @@ static bool watch(struct node *node, struct task *t, int64_t now, int64_t *next,
 
 		weigh(node, t, now);
 		t->weigh_at = now + patience;
+		restart_if_still(node, t, now);
 		if (grew && !t->grows && !empty_block_offer(node, t, err))
 			return false;
 	}
@@ -141,6 +171,8 @@ bool node_watch(struct node *node, int64_t *due_us, struct err *err)
 
 	LIST_FOREACH(t, &node->running, running)
 	{
+		if (t->step == TASK_REPAIRING && !watch_read_back(node, t, now, &due, err))
+			return false;
 		if (t->step != TASK_FETCHING)
 			continue;
 		if (!watch(node, t, now, &next, err))

@@ -378,6 +378,7 @@ static void show(struct worker *w)
 			.disk_full = node->disk_full,
 			.cannot_write = node_cannot_write(node),
 			.is_faulty = node->faults.failing != 0,
+			.takes_many_calls = true,
 			.other_stores = node->other_stores,
 			.replaces = node->replaces,
 			.unpinned_bytes = node->unpinned_bytes,

@@ -192,8 +192,9 @@ struct worker_node { /* a copy, for status pages and metrics */
 	unsigned
 		missing; /* pins that it has lost, and that are not fetched or marked as damaged yet */
 	bool disk_full;
-	bool cannot_write; /* for that or another reason; it reports no free space meanwhile */
-	bool is_faulty;    /* it fails the test of some command */
+	bool cannot_write;     /* for that or another reason; it reports no free space meanwhile */
+	bool is_faulty;        /* it fails the test of some command */
+	bool takes_many_calls; /* false: its worker is of an earlier release */
 	struct store_ids other_stores; /* whose pins the last inventory check has found */
 	uint32_t replaces; /* the peer that answered at this URL before; 0: none since the start */
 	uint64_t unpinned_bytes; /* at least so many, at the last comparison; 0: none or unknown */

@@ -118,6 +118,25 @@ static void an_outage_fails_one_read_a_minute_and_delays_no_retry(void **state U
 	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
 }
 
+static void a_fetch_from_our_own_node_is_restarted_once(void **state UNUSED)
+{
+	for (unsigned has_source = 0; has_source < 2; has_source++) {
+		CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+
+		r->worker->policy.stall_us = 2 * US_PER_MIN;
+		fake_kubo_fetch(r->fake, 0, roles_text(r, 1), FAKE_KUBO_NEVER);
+		fake_kubo_fetch(r->fake, 1, roles_text(r, 1),
+				has_source ? US_PER_S : FAKE_KUBO_NEVER);
+		roles_pin(r, "ada", 1,
+			  &(struct pin_ask){ .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 });
+		roles_run(r, 9 * US_PER_S);
+		assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_ADD], 1);
+		roles_run(r, US_PER_MIN);
+		assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_ADD], 1 + has_source);
+		assert_int_equal(roles_copy(r, 1, 1).attempts + roles_copy(r, 1, 2).attempts, 0);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -126,6 +145,7 @@ int main(void)
 		cmocka_unit_test(the_origins_of_a_backdated_request_are_dialled),
 		cmocka_unit_test(a_retry_runs_when_its_requests_cannot_be_read),
 		cmocka_unit_test(an_outage_fails_one_read_a_minute_and_delays_no_retry),
+		cmocka_unit_test(a_fetch_from_our_own_node_is_restarted_once),
 	};
 	return cmocka_run_group_tests_name("role/worker_retries", tests, NULL, NULL);
 }
