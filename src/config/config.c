@@ -605,6 +605,8 @@ bool config_load(const struct config_input *in, struct arena *mem, struct config
 	default_consistency(&l);
 	config_kubo_finish(&out->config);
 	inherit_webhook_networks(&l);
+	out->config.upload.lends_slots =
+		out->origins[find_row("upload.max_per_owner") - option_rows].source == FROM_DEFAULT;
 	note_default_poll(&l);
 	check_together(&l);
 	warn_of_scylla(&l);

@@ -152,7 +152,8 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	struct {
 		uint64_t max_size;
 		int64_t max_concurrent, max_per_owner, max_queued, queue_us;
-		int profile; /* enum import_profile */
+		int profile;      /* enum import_profile */
+		bool lends_slots; /* max_per_owner was not set */
 	} upload;
 	struct {
 		int64_t max_concurrent, max_per_owner;

@@ -462,7 +462,8 @@ const struct option_row option_rows[] = {
 	    "owner's "
 	    "second or later upload."),
 	INT("upload.max_per_owner", upload.max_per_owner, "4", "1", "60",
-	    "Uploads of one owner that run at once on this server."),
+	    "Uploads of one owner that run at once on this server. Unless it is set, uploads of up "
+	    "to 1 MiB may also use idle slots."),
 	INT("upload.max_queued", upload.max_queued, "64", "0", "1024",
 	    "Uploads of one owner that may wait for their turn. Further ones get 503."),
 	DURATION("upload.queue_timeout", upload.queue_us, "5m", "1s", "8m",

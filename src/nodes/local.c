@@ -93,7 +93,8 @@ static bool is_node_at_fault(const struct local_call *call)
 	const struct local_link *link = call->link;
 	uint64_t question = 0;
 
-	for (int64_t waited_us = 0; waited_us < BLAME_WAIT_US && !link->base.nodes->cancelled;
+	for (int64_t waited_us = 0;
+	     waited_us < BLAME_WAIT_US && !link->base.nodes->cancelled && !link->base.cancelled;
 	     waited_us += BLAME_POLL_US) {
 		const enum node_blame blame =
 			worker_blame(link->worker, link->peer_no, call->test, &question);

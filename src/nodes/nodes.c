@@ -70,6 +70,11 @@ void node_link_free(struct node_link *link)
 	link->ops->free(link);
 }
 
+void node_link_cancel(struct node_link *link)
+{
+	link->cancelled = true;
+}
+
 const char *node_link_pin_name(const struct node_link *link)
 {
 	return link->pin_name;
@@ -103,6 +108,7 @@ bool node_command_allowed(const char *command)
 		"dag/stat?",
 		"pin/add?",
 		"pin/ls?",
+		"refs?offline=true&",
 		"resolve?",
 		"swarm/connect?",
 		/* to follow names */
@@ -141,9 +147,12 @@ bool node_call_step(struct node_call *call, struct kubo_step *step, struct err *
 	assert(!call->done && !call->failed);
 	assert(call->has_body || (step->last && step->body.len == 0));
 	step->done = false;
-	call->failed = call->link->nodes->cancelled
-			       ? !err_set(err, ERR_CANCELED, "the server is stopping")
-			       : !call->link->ops->step(call, step, err);
+	if (call->link->nodes->cancelled)
+		call->failed = !err_set(err, ERR_CANCELED, "the server is stopping");
+	else if (call->link->cancelled)
+		call->failed = !err_set(err, ERR_CANCELED, "the call was cancelled");
+	else
+		call->failed = !call->link->ops->step(call, step, err);
 	call->done = step->done;
 	if (call->failed && *call->name)
 		exchange_name_refusal(call->name, err);

@@ -58,6 +58,9 @@ struct node_link *nodes_link(struct nodes *nodes, uint32_t peer_no, enum node_us
 void node_link_free(struct node_link *link); /* after its calls; NULL is fine */
 DEFINE_CLEANUP(struct node_link, node_link_free)
 
+/* From any thread: its calls fail with ERR_CANCELED, at the latest after their running step. */
+void node_link_cancel(struct node_link *link);
+
 /* The name of Pinfold's pins on a node that is held. */
 const char *node_link_pin_name(const struct node_link *link);
 

@@ -37,6 +37,7 @@ struct node_link {
 	char pin_name[KUBO_NAME_MAX + 1]; /* empty unless the node is held */
 	struct nodes *nodes;              /* nodes.c sets this and the next */
 	unsigned n_calls;
+	atomic_bool cancelled;
 };
 
 struct node_call { /* nodes.c sets these */

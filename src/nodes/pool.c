@@ -1,18 +1,26 @@
 #include "nodes/pool.h"
 
+#include <assert.h>
+#include <stdatomic.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/rand.h"
+#include "reconcile/placement.h"
 
 #define RECENT_REPORT_US (20 * US_PER_S) /* above the default of worker.report */
 #define ARRIVAL_US       (2 * US_PER_S)
 #define ARRIVAL_POLL_US  (50 * US_PER_MS)
+#define AVOID_US         US_PER_MIN
+#define FEW_UPLOADS      4 /* a worker of an earlier release has room for so many on each of its nodes */
 
 struct node_pool {
 	struct nodes *nodes;
 	struct store *store;
 	struct clock *clock;
 	struct slots *uploads, *lookups;
+	_Atomic uint32_t avoided;
+	_Atomic int64_t avoided_until; /* mono */
 };
 
 struct node_pool *node_pool_new(struct nodes *nodes, struct store *store, struct clock *clock,
@@ -64,16 +72,35 @@ static bool is_better(const struct peer_row *a, const struct peer_row *b,
 	return a->free_bytes > b->free_bytes;
 }
 
-static bool is_faulty(struct nodes *nodes, const struct peer_row *peer)
+void node_pool_avoid(struct node_pool *pool, uint32_t peer_no)
+{
+	pool->avoided = peer_no;
+	pool->avoided_until = clock_mono_us(pool->clock) + AVOID_US;
+}
+
+static bool is_faulty(const struct node_pool *pool, const struct peer_row *peer)
 {
 	struct worker_node node;
 
-	return nodes_get(nodes, peer->peer_no, &node) && node.is_faulty;
+	if (peer->peer_no == pool->avoided && clock_mono_us(pool->clock) < pool->avoided_until)
+		return true;
+	return nodes_get(pool->nodes, peer->peer_no, &node) && node.is_faulty;
+}
+
+static bool borrow(const struct node_pool *pool, const struct peer_row *peer,
+		   struct node_loan *loan)
+{
+	*loan = (struct node_loan){ .link = nodes_link(pool->nodes, peer->peer_no, NODE_HOLD),
+				    .peer_id = peer->peer_id,
+				    .peer_no = peer->peer_no,
+				    .peer = peer };
+	return loan->link != NULL;
 }
 
 /* Tries the best peer first, because holding the node of a remote worker costs a round trip. */
-static void borrow_best(struct nodes *nodes, struct node_loan *loan, const struct node_needs *needs,
-			const struct peer_row *peers, size_t n, bool faulty, struct arena *mem)
+static void borrow_best(const struct node_pool *pool, struct node_loan *loan,
+			const struct node_needs *needs, const struct peer_row *peers, size_t n,
+			bool faulty, struct arena *mem)
 {
 	bool *tried = arena_new_array(mem, bool, n);
 
@@ -87,11 +114,8 @@ static void borrow_best(struct nodes *nodes, struct node_loan *loan, const struc
 		if (!best)
 			return;
 		tried[best - peers] = true;
-		if (is_faulty(nodes, best) != faulty)
-			continue;
-		loan->link = nodes_link(nodes, best->peer_no, NODE_HOLD);
-		loan->peer_id = best->peer_id;
-		loan->peer_no = best->peer_no;
+		if (is_faulty(pool, best) == faulty)
+			(void)borrow(pool, best, loan);
 	}
 }
 
@@ -122,9 +146,9 @@ static void borrow_or_wait(struct node_pool *pool, struct node_loan *loan,
 	const int64_t until = clock_mono_us(pool->clock) + ARRIVAL_US;
 
 	for (int64_t slept = 0; slept < ARRIVAL_US; slept += ARRIVAL_POLL_US) {
-		borrow_best(pool->nodes, loan, needs, peers, n, false, mem);
+		borrow_best(pool, loan, needs, peers, n, false, mem);
 		/* The command that fails on such a node may not be needed. */
-		borrow_best(pool->nodes, loan, needs, peers, n, true, mem);
+		borrow_best(pool, loan, needs, peers, n, true, mem);
 		if (loan->link || clock_mono_us(pool->clock) >= until ||
 		    !expects_node(pool, needs, peers, n))
 			return;
@@ -146,16 +170,79 @@ static bool has_never_had_node(struct nodes *nodes, const struct peer_row *peers
 	return true;
 }
 
+static bool may_be_further(const struct node_pool *pool, const struct peer_row *peer, bool is_busy)
+{
+	struct worker_node node;
+
+	if (!nodes_get(pool->nodes, peer->peer_no, &node) || node.state != NODE_UP ||
+	    node.is_faulty)
+		return false;
+	return node.takes_many_calls || !is_busy;
+}
+
+/* The CID is not known yet, so a random number takes the place of its hash. */
+static struct place_result place_further(const struct node_pool *pool,
+					 const struct node_needs *needs,
+					 struct further_needs further, const struct peer_row *first,
+					 const struct peer_row *peers, size_t n, struct arena *mem)
+{
+	struct place_peer *places = arena_new_array(mem, struct place_peer, n);
+	struct place_held *held = arena_new_array(mem, struct place_held, n);
+	const bool is_busy = slots_held(pool->uploads) > FEW_UPLOADS;
+	struct place_ask ask = { .replicas = (int32_t)further.n + 1,
+				 .wished = further.allocations,
+				 .size = needs->bytes,
+				 .keep_free_bytes = further.keep_free_bytes,
+				 .held = held,
+				 .predecessor_nodes = needs->preferred };
+	struct rand rand;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct peer_row *p = &peers[i];
+		const bool is_usable =
+			p == first || (qualifies(p, needs) && may_be_further(pool, p, is_busy));
+
+		places[i] = (struct place_peer){ .peer_no = (uint32_t)i,
+						 .peer_id = p->peer_id,
+						 .zone = p->zone,
+						 .health = is_usable ? HEALTH_UP : HEALTH_DEAD,
+						 .free_bytes = p->free_bytes,
+						 .capacity_bytes = p->capacity_bytes };
+	}
+	held[first - peers].hold = HOLD_PINNED;
+	rand_init_system(&rand);
+	ask.seed = rand_u64(&rand);
+	return placement_choose(&ask, places, n, mem);
+}
+
 bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, struct arena *mem,
 		      struct node_loan *out, struct err *err)
 {
+	size_t n;
+
+	return node_pool_borrow_several(pool, needs, (struct further_needs){ 0 }, mem, out, &n,
+					err);
+}
+
+bool node_pool_borrow_several(struct node_pool *pool, const struct node_needs *needs,
+			      struct further_needs further, struct arena *mem,
+			      struct node_loan *out, size_t *n_loans, struct err *err)
+{
+	struct place_result chosen = { 0 }; /* indexes of `peers` */
 	struct peer_row *peers;
 	size_t n;
 
 	*out = (struct node_loan){ 0 };
+	*n_loans = 0;
 	if (!store_peers(pool->store, mem, &peers, &n, err))
 		return false;
 	borrow_or_wait(pool, out, needs, peers, n, mem);
+	*n_loans = out->link != NULL;
+	if (out->link && further.n > 0)
+		chosen = place_further(pool, needs, further, out->peer, peers, n, mem);
+	assert(chosen.n == 0 || &peers[chosen.peers[0]] == out->peer);
+	for (size_t i = 1; i < chosen.n; i++)
+		*n_loans += borrow(pool, &peers[chosen.peers[i]], &out[*n_loans]);
 	if (out->link)
 		return true;
 	out->never_had_node = has_never_had_node(pool->nodes, peers, n);

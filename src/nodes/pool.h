@@ -29,6 +29,7 @@ struct node_loan {
 	bool never_had_node;    /* so waiting is of no use */
 	struct slice peer_id;
 	uint32_t peer_no;
+	const struct peer_row *peer;
 
 	struct slots *slots; /* private, as is the rest */
 	struct slot slot;
@@ -39,7 +40,22 @@ struct node_loan {
 bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, struct arena *mem,
 		      struct node_loan *out, struct err *err) MUST_CHECK;
 
-/* The same for a path lookup, which is refused if too many run.  *out and `owner` must stay in place
+struct further_needs {
+	size_t n;                      /* at most */
+	struct slice_list allocations; /* peer ids */
+	uint64_t keep_free_bytes;
+};
+
+/* Borrows a node as node_pool_borrow() does, and then those that the planner would add to it.  `out` has room for all.  If *n_loans is 0, out[0]
+ * has the refusal. */
+bool node_pool_borrow_several(struct node_pool *pool, const struct node_needs *needs,
+			      struct further_needs further, struct arena *mem,
+			      struct node_loan *out, size_t *n_loans, struct err *err) MUST_CHECK;
+
+/* Makes a node the last choice for a minute, so that the retry of a call goes to another one. */
+void node_pool_avoid(struct node_pool *pool, uint32_t peer_no);
+
+/* As node_pool_borrow(), for a path lookup, which is refused if too many run.  *out and `owner` must stay in place
  * too. */
 bool node_pool_take(struct node_pool *pool, struct slice owner, const struct node_needs *needs,
 		    struct arena *mem, struct node_loan *out, struct err *err) MUST_CHECK;

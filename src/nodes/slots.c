@@ -11,6 +11,7 @@ TAILQ_HEAD(slot_list, slot);
 
 struct slot_share { /* of an owner that holds or awaits a slot */
 	unsigned held, waiting;
+	unsigned borrowed; /* beside those that it holds by right */
 };
 
 struct slots {
@@ -63,7 +64,7 @@ static void leave_share(struct slots *slots, struct slot *slot)
 {
 	struct slot_share *share = TAKE(slot->share);
 
-	if (share->held == 0 && share->waiting == 0)
+	if (share->held + share->borrowed + share->waiting == 0)
 		map_remove(&slots->shares, share);
 }
 
@@ -74,10 +75,25 @@ static bool has_room(const struct slots *slots, unsigned own)
 	       (own == 0 || slots->n_further < slots->limits.held / 2);
 }
 
+static bool may_borrow(const struct slots *slots, const struct slot *slot)
+{
+	return slots->limits.lends && slot->is_short && slots->n_held + 1 < slots->limits.held;
+}
+
+static unsigned in_use(const struct slot_share *share)
+{
+	return share->held + share->borrowed;
+}
+
 static void hold(struct slots *slots, struct slot *slot)
 {
-	slots->n_further += slot->share->held > 0;
-	slot->share->held++;
+	slot->is_borrowed = !has_room(slots, slot->share->held);
+	if (slot->is_borrowed) {
+		slot->share->borrowed++;
+	} else {
+		slots->n_further += slot->share->held > 0;
+		slot->share->held++;
+	}
 	slots->n_held++;
 	slot->state = SLOT_HELD;
 	TAILQ_INSERT_TAIL(&slots->held, slot, link);
@@ -92,9 +108,10 @@ static struct slot *next_in_turn(const struct slots *slots)
 
 	for (struct slot *s = TAILQ_FIRST(&slots->waiting); s && (!best || fewest > 0);
 	     s = TAILQ_NEXT(s, link)) {
-		unsigned own = s->share->held;
+		const bool may_start = has_room(slots, s->share->held) || may_borrow(slots, s);
+		const unsigned own = in_use(s->share);
 
-		if (has_room(slots, own) && (!best || own < fewest)) {
+		if (may_start && (!best || own < fewest)) {
 			best = s;
 			fewest = own;
 		}
@@ -121,8 +138,12 @@ static void pass_on(struct slots *slots, struct slot *slot, enum slot_state stat
 	TAILQ_REMOVE(&slots->held, slot, link);
 	slot->state = state;
 	slots->n_held--;
-	slot->share->held--;
-	slots->n_further -= slot->share->held > 0;
+	if (slot->is_borrowed) {
+		slot->share->borrowed--;
+	} else {
+		slot->share->held--;
+		slots->n_further -= slot->share->held > 0;
+	}
 	leave_share(slots, slot);
 	while (has_room(slots, 0) && (slot = next_in_turn(slots))) {
 		TAILQ_REMOVE(&slots->waiting, slot, link);
@@ -139,7 +160,7 @@ static struct slot *find_stalled(const struct slots *slots, int64_t now_us)
 
 	for (struct slot *s = TAILQ_FIRST(&slots->held); s; s = TAILQ_NEXT(s, link)) {
 		if (s->idle && s->awaited_us + now_us - s->idle_since >= SLOT_STALL_US &&
-		    (!found || s->share->held > found->share->held))
+		    (!found || in_use(s->share) > in_use(found->share)))
 			found = s;
 	}
 	return found;
@@ -149,13 +170,13 @@ static struct slot *find_stalled(const struct slots *slots, int64_t now_us)
  * or will have no more than the holder's owner keeps. */
 static struct slot *find_victim(const struct slots *slots, const struct slot *slot, int64_t now_us)
 {
-	const unsigned own = slot->share->held;
+	const unsigned own = in_use(slot->share);
 	struct slot *stalled;
 
 	if (own >= slots->limits.held_per_owner)
 		return NULL;
 	stalled = find_stalled(slots, now_us);
-	if (stalled && own > 0 && stalled->share->held < own + 2)
+	if (stalled && own > 0 && in_use(stalled->share) < own + 2)
 		return NULL;
 	return stalled;
 }
@@ -189,7 +210,7 @@ enum slot_state slots_ask(struct slots *slots, struct slot *slot)
 	assert(slot->state == SLOT_NONE);
 	pthread_mutex_lock(&slots->lock);
 	slot->share = map_ensure(&slots->shares, slot->owner, sizeof(*slot->share));
-	if (has_room(slots, slot->share->held)) {
+	if (has_room(slots, slot->share->held) || may_borrow(slots, slot)) {
 		hold(slots, slot);
 	} else if (slot->share->waiting < slots->limits.waiting_per_owner) {
 		slot->state = SLOT_WAITING;

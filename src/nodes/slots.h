@@ -6,6 +6,7 @@
  *	  cannot keep another from starting.
  *	- A holder whose client has stalled is evicted for a waiting owner that has no slot, or at
  *	  least two fewer than the holder's owner.
+ *	- A short call may borrow an idle slot beyond its owner's share, except the last one.
  *
  * Thread-safe.  Times are monotonic microseconds.
  */
@@ -22,6 +23,7 @@
 
 struct slot_limits {
 	unsigned held, held_per_owner, waiting_per_owner;
+	bool lends; /* to short calls */
 };
 
 enum slot_state { SLOT_NONE, SLOT_WAITING, SLOT_HELD, SLOT_EVICTED };
@@ -32,6 +34,7 @@ struct slot { /* stays in place until it is released */
 	void (*wake)(void *waker); /* it is held now; must not block */
 	void (*evict)(void *ctx);  /* only while it is idle; may block */
 	void *ctx;
+	bool is_short;
 
 	/* Private, and zeroed at first. */
 	TAILQ_ENTRY(slot) link;
@@ -39,6 +42,7 @@ struct slot { /* stays in place until it is released */
 	struct slot_share *share; /* of its owner, while it waits or is held */
 	void *waker;
 	bool idle;
+	bool is_borrowed;
 	bool evicting; /* another thread runs its evict() */
 	int64_t idle_since, awaited_us;
 	size_t bytes;

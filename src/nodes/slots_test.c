@@ -217,6 +217,31 @@ static void limits_hold_and_no_new_owner_waits_beside_a_free_slot(void **state U
 	finish(&f);
 }
 
+static void short_calls_borrow_idle_slots_and_give_way(void **state UNUSED)
+{
+	for (int lends = 0; lends < 2; lends++) {
+		struct fixture f;
+
+		start(&f,
+		      (struct slot_limits){ .held = 4,
+					    .held_per_owner = 1,
+					    .waiting_per_owner = 9,
+					    .lends = lends },
+		      "aa");
+		for (size_t i = 2; i < 5; i++) {
+			f.calls[i] = (struct slot){ .owner = SLICE_LIT("a"), .is_short = true };
+			slots_ask(f.slots, &f.calls[i]);
+		}
+		ask(&f, 5, "b");
+		ask(&f, 6, "c");
+		expect(&f, lends ? "HwHHwHw" : "HwwwwHH");
+		slots_release(f.slots, &f.calls[2]);
+		slots_release(f.slots, &f.calls[0]);
+		expect(&f, lends ? "-H-HwHH" : "-H-wwHH");
+		finish(&f);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -226,6 +251,7 @@ int main(void)
 		cmocka_unit_test(stalled_holders_do_not_keep_others_at_one_slot),
 		cmocka_unit_test(an_eviction_delays_its_victim_and_no_other_owner),
 		cmocka_unit_test(limits_hold_and_no_new_owner_waits_beside_a_free_slot),
+		cmocka_unit_test(short_calls_borrow_idle_slots_and_give_way),
 	};
 	return cmocka_run_group_tests_name("nodes/slots", tests, NULL, NULL);
 }

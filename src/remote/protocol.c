@@ -104,6 +104,7 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->disk_full = node->disk_full;
 	s->cannot_write = node->cannot_write;
 	s->is_faulty = node->is_faulty;
+	s->takes_many_calls = node->takes_many_calls;
 	s->other_stores = arena_printf(mem, "%s", node->other_stores.text);
 	s->replaces = node->replaces;
 	s->unpinned_bytes = node->unpinned_bytes;
@@ -149,6 +150,7 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.disk_full = state->disk_full,
 		.cannot_write = state->cannot_write || state->disk_full,
 		.is_faulty = state->is_faulty,
+		.takes_many_calls = state->takes_many_calls,
 		.replaces = state->replaces,
 		.unpinned_bytes = state->unpinned_bytes,
 	};

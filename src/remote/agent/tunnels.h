@@ -10,7 +10,7 @@
 #include "remote/protocol.h"
 
 #define TUNNEL_IDLE_US (10 * US_PER_MIN)
-#define TUNNELS_MAX    128
+#define TUNNELS_MAX    1024
 /* Downloads and gateway requests are counted apart, so that they cannot keep an upload out. */
 #define TUNNELS_SERVING_MAX 2048
 

@@ -13,6 +13,7 @@ struct open_order {
 	struct wakeup answered;
 	struct buf answer; /* packed; under the hub's lock */
 	bool has_answer;
+	const atomic_bool *cancelled; /* may be NULL */
 };
 
 bool hub_take_answer(struct hub *hub, const PbAnswer *answer)
@@ -41,6 +42,8 @@ static void await_answer(struct hub *hub, struct open_order *open, int64_t until
 
 	while (!answered && now < until && !hub->closed &&
 	       fleet_lists_peer(hub->fleet, open->order->worker, open->order->peer)) {
+		if (open->cancelled && *open->cancelled)
+			return;
 		if (now >= repeat_at &&
 		    fleet_route_of_worker(hub->fleet, open->order->worker).takes_repeats) {
 			(void)hub_route_order(hub, open->order);
@@ -56,8 +59,14 @@ static void await_answer(struct hub *hub, struct open_order *open, int64_t until
 
 const PbAnswer *hub_ask(struct hub *hub, PbOrder *order, struct arena *mem)
 {
+	return hub_ask_unless(hub, order, NULL, mem);
+}
+
+const PbAnswer *hub_ask_unless(struct hub *hub, PbOrder *order, const atomic_bool *cancelled,
+			       struct arena *mem)
+{
 	int64_t until = clock_mono_us(hub->options.clock) + order->wait_ms * US_PER_MS + ANSWER_US;
-	struct open_order open = { .order = order };
+	struct open_order open = { .order = order, .cancelled = cancelled };
 	const PbAnswer *answer = NULL;
 	struct slice rest, bytes;
 

@@ -125,7 +125,7 @@ static bool step_call(struct node_call *base, struct kubo_step *step, struct err
 	call->flush_at = now + FLUSH_US;
 	mem = arena_new();
 	order = next_order(call, step);
-	answer = hub_ask(hub, &order, mem);
+	answer = hub_ask_unless(hub, &order, &base->link->cancelled, mem);
 	if (!answer && hub->closed)
 		return err_set(err, ERR_UNAVAILABLE, "the server is stopping");
 	if (!answer)

@@ -134,6 +134,7 @@ struct api_options { /* what they point to outlives the api */
 	const char *store_dir; /* of the embedded store; NULL: there is none */
 	uint64_t max_upload;   /* bytes */
 	enum import_profile upload_profile;
+	uint64_t keep_free_bytes; /* on each node */
 	struct slot_limits upload_slots;
 	int64_t keep_removed_us; /* how long removed pins can be restored; 0: not at all */
 	int64_t upload_wait_us;  /* for a slot */
