@@ -18,7 +18,8 @@ struct pin_ask {
 	struct ulid replaces; /* the pin that goes when this one is pinned; see allowance.h */
 	struct ulid previous_version; /* of a followed name; the new pin prefers its nodes */
 	uint64_t known_size;          /* of a restored pin, in bytes; 0: not known */
-	/* Set by the verbs; see predecessor.h. */
+	bool is_upload; /* its node is in `allocations`, and may be another one in a repetition */
+	/* Peers that have some of its blocks: those of an upload, and see predecessor.h. */
 	struct slice_list predecessor_nodes;
 
 	/* A setting counts if its bit is in `given`; a new request gets the owner's defaults for

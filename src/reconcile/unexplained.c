@@ -11,7 +11,7 @@ static bool is_wanted_by_tenant(const struct cid_records *records)
 	return false;
 }
 
-/* An upload lists its node in the request's allocations, which outlast a restart of the worker. */
+/* An upload lists its nodes in the request, which outlasts a restart of the worker. */
 static bool may_be_uploaded(const struct request *r, const struct copy *copy,
 			    const struct cid_records *records)
 {
@@ -19,7 +19,9 @@ static bool may_be_uploaded(const struct request *r, const struct copy *copy,
 		return true;
 	for (size_t i = 0; r->create && i < records->n_peers; i++)
 		if (records->peers[i].peer_no == copy->peer_no)
-			return slice_list_has(r->create->allocations, records->peers[i].peer_id);
+			return slice_list_has(r->create->allocations, records->peers[i].peer_id) ||
+			       slice_list_has(r->create->predecessor_nodes,
+					      records->peers[i].peer_id);
 	return false;
 }
 

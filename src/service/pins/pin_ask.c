@@ -624,7 +624,7 @@ struct slice pin_ask_fingerprint(const struct pin_ask *ask, struct ulid about, u
 	add_number(&b, ask->cid_base);
 	add_number(&b, ask->direct);
 	add_list(&b, ask->origins);
-	add_list(&b, ask->allocations);
+	add_list(&b, ask->is_upload ? (struct slice_list){ 0 } : ask->allocations);
 	add_bytes(&b, ask->pin_proto);
 	add_number(&b, ask->given | ask->in_meta);
 	FOR_EACH_SETTING (s, ask->given | ALWAYS_IN_FINGERPRINT) {

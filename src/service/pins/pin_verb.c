@@ -19,6 +19,28 @@ void verb_settle(struct entry *e, enum pins_outcome outcome, const char *why)
 	e->settled = true;
 }
 
+static struct slice op_id_of(const struct pins_call *call, struct slice key, struct arena *mem)
+{
+	return slice_str(arena_printf(mem, "%.*s %.*s", SLICE_FMT(call->route), SLICE_FMT(key)));
+}
+
+bool pins_key_is_done(struct pins *pins, const struct pins_call *call, struct slice key,
+		      struct arena *mem, bool *done, struct err *err)
+{
+	const struct op_dedup *row;
+	const void *found = NULL;
+
+	if (key.len > 0 && !store_row(pins->options.store, TABLE_OP_DEDUP,
+				      &(struct op_dedup){ .owner = call->owner,
+							  .op_id = op_id_of(call, key, mem) },
+				      mem, &found, err))
+		return false;
+	row = found;
+	*done = row && row->state == OP_DONE &&
+		row->expires_at > clock_wall_us(pins->options.clock) + OP_RUN_US;
+	return true;
+}
+
 bool verb_begin(struct verb_call *v, struct pins *pins, const struct pins_call *call,
 		struct pins_result *results, size_t n, struct arena *mem, struct err *err)
 {
@@ -103,8 +125,7 @@ bool verb_claim(struct verb_call *v, struct entry *e, struct err *err)
 	assert(!v->call->dry_run);
 	e->op = (struct op_dedup){
 		.owner = v->call->owner,
-		.op_id = slice_str(arena_printf(v->mem, "%.*s %.*s", SLICE_FMT(v->call->route),
-						SLICE_FMT(e->key))),
+		.op_id = op_id_of(v->call, e->key, v->mem),
 		.fingerprint = pin_ask_fingerprint(&e->item.ask, e->about, if_rev, v->mem),
 		.request_id = e->item.id,
 	};

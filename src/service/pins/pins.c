@@ -173,6 +173,7 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 				      mem, err))
 		return false;
 	out->predecessor_nodes = v.entries->item.ask.predecessor_nodes;
+	out->replaced_bytes = v.entries->row ? v.entries->row->size : 0;
 	request.ask = &v.entries->item.ask;
 	request.asked_at = v.now_us;
 	return gate_settings(&v.gate, &request, &out->settings, err) &&

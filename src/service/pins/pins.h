@@ -218,7 +218,8 @@ bool pins_retry(struct pins *pins, const struct pins_call *call, const struct pi
 struct pins_prospect {
 	struct pin_settings settings; /* of the pin, with the owner's defaults */
 	struct slice_list predecessor_nodes;
-	uint64_t bytes_left; /* in the owner's quota; UINT64_MAX: it has none */
+	uint64_t replaced_bytes; /* the size of the pin that it replaces; 0: not known */
+	uint64_t bytes_left;     /* in the owner's quota; UINT64_MAX: it has none */
 };
 
 /* Checks a create whose CID is not known yet, or a replace if `replaced` is not NULL, and changes
@@ -226,6 +227,10 @@ struct pins_prospect {
 bool pins_check_create(struct pins *pins, const struct pins_call *call, const struct ulid *replaced,
 		       const struct pin_ask *ask, struct arena *mem, struct pins_result *result,
 		       struct pins_prospect *out, struct err *err) MUST_CHECK;
+
+/* Sets *done if a verb with this idempotency key, which may be empty, would now be replayed or refused. */
+bool pins_key_is_done(struct pins *pins, const struct pins_call *call, struct slice key,
+		      struct arena *mem, bool *done, struct err *err) MUST_CHECK;
 
 /* Gives back what no call has used of a reservation. */
 void pins_release(struct pins *pins, struct slice owner, struct pins_reservation *reservation);

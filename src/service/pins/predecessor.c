@@ -29,7 +29,7 @@ bool predecessor_prefer_nodes(struct store *store, const struct owner_pin *old, 
 
 	if (!old || slice_eq(ask->cid, old->cid))
 		return true;
-	if (old->rf_max == REPLICAS_EVERYWHERE)
+	if (old->rf_max == REPLICAS_EVERYWHERE || ask->predecessor_nodes.n > 0)
 		return true;
 	if (!store_view(store, old->cid, mem, &view, err))
 		return false;
