@@ -9,6 +9,7 @@
 
 #include "content/dag_lookup.h"
 #include "dag/walk.h"
+#include "interop/car_position.h"
 
 enum download_format {
 	DOWNLOAD_FILE,
@@ -38,6 +39,7 @@ struct download_part { /* what it points to outlives the download */
 	int64_t mtime;                    /* of those that have none, in seconds */
 	bool strict;                      /* a tar fails instead of leaving an entry out */
 	bool partial;                     /* a CAR leaves out the blocks that have not arrived */
+	struct car_position after;        /* a CAR leaves out these first blocks */
 	const struct walk_position *from; /* of a walk; NULL: its root */
 	bool single;                      /* it ends after its first block */
 	const char *options; /* further parameters for Kubo, each with a leading '&'; may be NULL */

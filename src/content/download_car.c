@@ -1,13 +1,6 @@
 /* The CAR of any DAG.  Only Kubo knows its links, so the next holder sends it again from its start. */
 #include "content/download_forms.h"
 
-static void add_to_digest(struct digest *digest, const struct cid *cid)
-{
-	const struct slice parts[] = { digest_slice(digest), cid_slice(cid) };
-
-	*digest = digest_of_parts(parts, ARRAY_LEN(parts));
-}
-
 /* The current holder's next block that was not sent yet; NULL after the last. */
 static bool peek_unsent(struct download *d, const struct car_block **out, struct err *err)
 {
@@ -16,13 +9,12 @@ static bool peek_unsent(struct download *d, const struct car_block **out, struct
 	if (!d->car.call && !block_stream_open(&d->car, d->source.failover.link, &d->node.cid, err))
 		return false;
 	while (block_stream_peek(&d->car, out, err)) {
-		if (*out && d->n_read < d->n_blocks) {
-			add_to_digest(&d->read, &(*out)->cid);
-			d->n_read++;
+		if (*out && d->read.n_blocks < d->part.after.n_blocks) {
+			car_position_advance(&d->read, &(*out)->cid);
 			block_stream_pop(&d->car);
 			continue;
 		}
-		return slice_eq(digest_slice(&d->read), digest_slice(&d->sent)) ||
+		return d->n_blocks == 0 || car_position_eq(&d->read, &d->part.after) ||
 		       err_set(err, ERR_UNAVAILABLE,
 			       "its blocks come in another order than those of the previous node");
 	}
@@ -33,10 +25,14 @@ static bool next_block(struct download *d, const struct car_block **out, struct 
 {
 	while (!peek_unsent(d, out, err)) {
 		block_stream_close(&d->car);
-		d->n_read = 0;
-		d->read = (struct digest){ 0 };
+		d->read = (struct car_position){ 0 };
 		if (!block_source_fail_over(&d->source, err))
 			return false;
+	}
+	if (!car_position_eq(&d->read,
+			     &d->part.after)) { /* the client's claim, so no node is to blame */
+		err_set(err, ERR_INVALID, "after: the CAR does not start with these blocks");
+		return block_source_fail(&d->source, CONTENT_MALFORMED);
 	}
 	return !*out || block_source_screen(&d->source, &(*out)->cid, err);
 }
@@ -54,9 +50,9 @@ bool download_fill_from_car(struct download *d, struct err *err)
 		if (!block)
 			break;
 		car_add_block(&d->piece, &block->cid, block->data);
-		add_to_digest(&d->sent, &block->cid);
-		d->read = d->sent;
-		d->n_read = ++d->n_blocks;
+		car_position_advance(&d->part.after, &block->cid);
+		d->read = d->part.after;
+		d->n_blocks++;
 		block_stream_pop(&d->car);
 	}
 	return true;

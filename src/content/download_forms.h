@@ -1,7 +1,6 @@
 /* download_forms.h -- the ways in which download.c makes a body; private to this folder. */
 #pragma once
 
-#include "auth/bytes.h"
 #include "content/download.h"
 #include "dag/walk.h"
 
@@ -28,8 +27,7 @@ struct download {
 	struct walk *probe; /* of the large file that `walk` is about to enter */
 
 	struct block_stream car;
-	uint64_t n_read;          /* blocks of the current holder's CAR */
-	struct digest sent, read; /* of the CIDs of both */
+	struct car_position read; /* of the current holder's CAR; part.after is what was sent */
 
 	struct node_call *call;
 	struct kubo_objects entries;

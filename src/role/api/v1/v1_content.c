@@ -29,10 +29,15 @@ static bool read_walk_options(struct call *c, struct download_part *part, struct
 
 static bool read_car_options(struct call *c, struct download_part *part, struct err *err)
 {
-	struct slice partial;
+	struct slice partial, after;
 
-	if (!query_one(c->req->query, "partial", c->mem, &partial, err))
+	if (!query_one(c->req->query, "partial", c->mem, &partial, err) ||
+	    !query_one(c->req->query, "after", c->mem, &after, err))
 		return false;
+	if (after.len > 0 && part->format != DOWNLOAD_CAR)
+		return err_set(err, ERR_INVALID, "after requires format=car");
+	if (after.len > 0 && !car_position_parse(after, &part->after, err))
+		return err_wrap(err, "after");
 	part->partial = slice_eq_str(partial, "true");
 	if (partial.len > 0 && !part->partial && !slice_eq_str(partial, "false"))
 		return err_set(err, ERR_INVALID, "partial must be true or false");
