@@ -14,6 +14,7 @@ content = declare_dependency(
     'download_walk.c',
     'forward.c',
     'holders.c',
+    'import_settings.c',
     'leaf_stream.c',
     'links.c',
     'memo.c',
@@ -22,11 +23,15 @@ content = declare_dependency(
     'node_copy.c',
     'precheck.c',
     'published.c',
+    'push.c',
     'resolve.c',
     'root_pin.c',
     'stored.c',
+    'targets.c',
     'traffic_meter.c',
     'upload.c',
+    'upload_feed.c',
+    'upload_finish.c',
     include_directories: inc, dependencies: content_needs),
   include_directories: inc, dependencies: content_needs)
 
@@ -35,3 +40,4 @@ test('content/holders', executable('holders_test', 'holders_test.c', dependencie
 test('content/links', executable('links_test', 'links_test.c', dependencies: [content, cmocka]), suite: 'unit')
 test('content/traffic_meter', executable('traffic_meter_test', 'traffic_meter_test.c',
   dependencies: [content, store_mem, cmocka]), suite: 'unit')
+test('content/lag', executable('lag_test', 'lag_test.c', dependencies: [base, cmocka]), suite: 'unit')

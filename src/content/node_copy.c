@@ -1,9 +1,8 @@
 #include "content/node_copy.h"
 
-#include <inttypes.h>
-
 #include "base/leb128.h"
 #include "content/root_pin.h"
+#include "interop/car_form.h"
 
 #define SOURCE_IDLE_US  US_PER_MIN
 #define BLOCK_BYTES_MAX ((size_t)4 << 20) /* the limit of a Bitswap message */
@@ -43,7 +42,6 @@ static bool pass_car(struct stream *s, struct err *err)
 /* A CAR keeps the block's CID as it is, whatever its codec and hash function. */
 static bool pass_block_as_car(struct stream *s, struct err *err)
 {
-	static const char header[] = "\x11\xa2\x65roots\x80\x67version\x01";
 	const struct slice cid = cid_slice(&s->copy->root);
 	uint8_t length[LEB128_MAX], *end;
 
@@ -54,7 +52,7 @@ static bool pass_block_as_car(struct stream *s, struct err *err)
 			return err_set(err, ERR_INVALID, "the block is larger than 4 MiB");
 	}
 	end = leb128_put(length, cid.len + s->piece.len);
-	return send(s, slice_str(header), false, err) &&
+	return send(s, SLICE_LIT(CAR_HEADER_WITHOUT_ROOT), false, err) &&
 	       send(s, SLICE_OF(length, (size_t)(end - length)), false, err) &&
 	       send(s, cid, false, err) && send(s, buf_slice(&s->piece), false, err);
 }
@@ -66,28 +64,23 @@ static bool run(struct stream *s, struct arena *mem, struct err *err)
 	struct kubo_request import = { .command = "dag/import?pin-roots=false",
 				       .idle_us = ROOT_PIN_IDLE_US };
 	char root[CID_TEXT_MAX];
-	const char *boundary, *head;
+	struct car_form form;
 	struct rand rand;
 
-	/* The content is a tenant's, so it must not be able to contain the boundary. */
 	rand_init_system(&rand);
-	boundary = arena_printf(mem, "%016" PRIx64 "%016" PRIx64, rand_u64(&rand), rand_u64(&rand));
-	head = arena_printf(
-		mem,
-		"--%s\r\nContent-Disposition: form-data; name=\"file\"; filename=\"car\"\r\n\r\n",
-		boundary);
+	form = car_form_new(&rand, mem);
 	cid_text(&copy->root, 0, root);
 	export.command = arena_printf(mem, "%s?offline=true&arg=%s",
 				      copy->only_root ? "block/get" : "dag/export", root);
-	import.content_type = arena_printf(mem, "multipart/form-data; boundary=%s", boundary);
+	import.content_type = form.content_type;
 	if (!node_call_open(copy->source, &export, &s->export, err) ||
 	    !node_call_open(copy->target, &import, &s->import, err))
 		return false;
-	if (!send(s, slice_str(head), false, err))
+	if (!send(s, form.head, false, err))
 		return false;
 	if (copy->only_root ? !pass_block_as_car(s, err) : !pass_car(s, err))
 		return false;
-	return send(s, slice_str(arena_printf(mem, "\r\n--%s--\r\n", boundary)), true, err);
+	return send(s, form.tail, true, err);
 }
 
 bool node_copy_run(struct node_copy *copy, struct err *err)

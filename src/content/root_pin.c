@@ -1,6 +1,7 @@
 #include "content/root_pin.h"
 
 #include "base/percent.h"
+#include "content/block_stream.h"
 #include "kubo/classify.h"
 #include "role/worker/pin_name.h"
 
@@ -12,18 +13,73 @@ static enum kubo_outcome outcome_of(const struct err *err)
 					: KUBO_UNREACHABLE;
 }
 
-bool root_check(struct node_link *node, struct slice cid, struct arena *mem, const char **missing,
+static void take_stat(void *ctx, const json_t *object)
+{
+	const json_t *dag = json_array_get(json_object_get(object, "DagStats"), 0);
+	struct root_stat *stat = ctx;
+
+	stat->bytes = (uint64_t)json_integer_value(json_object_get(dag, "Size"));
+	stat->blocks = (uint64_t)json_integer_value(json_object_get(dag, "NumBlocks"));
+}
+
+bool root_check(struct node_link *node, struct slice cid, struct arena *mem, struct root_stat *out,
 		struct err *err)
 {
-	*missing = NULL;
+	*out = (struct root_stat){ 0 };
 	if (node_ask(node,
 		     arena_printf(mem, "dag/stat?arg=%.*s&offline=true&progress=true",
 				  SLICE_FMT(cid)),
-		     ROOT_PIN_IDLE_US, NULL, NULL, err))
+		     ROOT_PIN_IDLE_US, take_stat, out, err))
 		return true;
 	if (outcome_of(err) == KUBO_NOT_LOCAL)
-		*missing = arena_printf(mem, "%s", err->text);
-	return *missing || kubo_dag_is_empty(err);
+		out->missing = arena_printf(mem, "%s", err->text);
+	return out->missing || kubo_dag_is_empty(err);
+}
+
+struct listing {
+	block_link_fn *each;
+	void *ctx;
+	bool has_error;
+};
+
+static void take_ref(void *ctx, const json_t *object)
+{
+	const char *text = json_string_value(json_object_get(object, "Ref"));
+	struct listing *l = ctx;
+	struct err ignored;
+	struct cid cid;
+
+	if (text && cid_parse(slice_str(text), &cid, NULL, &ignored))
+		l->each(l->ctx, &cid);
+	else
+		l->has_error = true;
+}
+
+/* `refs` is much faster than an export, but a node need not allow it. */
+bool root_list_blocks(struct node_link *node, const struct cid *root, block_link_fn *each,
+		      void *ctx, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct listing listing = { .each = each, .ctx = ctx };
+	struct block_stream stream = { 0 };
+	const struct car_block *block;
+	char text[CID_TEXT_MAX];
+	bool ok;
+
+	cid_text(root, 0, text);
+	if (node_ask(node,
+		     arena_printf(mem, "refs?offline=true&recursive=true&unique=true&arg=%s", text),
+		     CONTENT_IDLE_US, take_ref, &listing, err) &&
+	    !listing.has_error)
+		return true;
+	ok = block_stream_open(&stream, node, root, err) && block_stream_peek(&stream, &block, err);
+	while (ok && block) {
+		each(ctx, &block->cid);
+		block_stream_pop(&stream);
+		ok = block_stream_peek(&stream, &block, err);
+	}
+	block_stream_close(&stream);
+	return ok;
 }
 
 bool root_has_block(struct node_link *node, const struct cid *cid, bool *has, struct err *err)
@@ -46,6 +102,8 @@ struct pinning {
 	json_int_t blocks;       /* that pin/add has read */
 	int64_t grown_at;        /* mono */
 	bool pinned;
+	uint64_t max_bytes;
+	bool is_too_large;
 };
 
 static void take_pin_name(void *ctx, const json_t *object)
@@ -76,6 +134,8 @@ static void take_progress(void *ctx, const json_t *object)
 	struct pinning *p = ctx;
 
 	p->pinned |= json_array_size(json_object_get(object, "Pins")) > 0;
+	p->is_too_large |=
+		(uint64_t)json_integer_value(json_object_get(object, "Bytes")) > p->max_bytes;
 	if (blocks <= p->blocks)
 		return;
 	p->blocks = blocks;
@@ -99,6 +159,8 @@ static bool add_pin(struct pinning *p, const char *name, int64_t stall_us, struc
 	p->blocks = 0;
 	p->grown_at = clock_mono_us(p->clock);
 	while (ok && !step.done && clock_mono_us(p->clock) - p->grown_at < stall_us) {
+		if (p->is_too_large)
+			break;
 		reply.len = 0;
 		ok = node_call_step(call, &step, err) &&
 		     kubo_objects_feed(&objects, buf_slice(&reply), step.done, err);
@@ -128,20 +190,33 @@ static bool try_to_pin(struct pinning *p, int64_t stall_us, struct err *err)
 }
 
 /* A stall may also be a slow disk, or a collection that holds Kubo's pin lock. */
-bool root_pin(struct node_link *node, struct slice cid, struct clock *clock, struct arena *mem,
-	      const char **missing, struct err *err)
+bool root_pin_within(struct node_link *node, struct slice cid, uint64_t max_bytes,
+		     struct clock *clock, struct arena *mem, const char **missing, struct err *err)
 {
-	struct pinning p = { node, cid, clock, mem };
+	struct pinning p = {
+		.node = node, .cid = cid, .clock = clock, .mem = mem, .max_bytes = max_bytes
+	};
+	struct root_stat stat = { 0 };
 
 	*missing = NULL;
 	for (int64_t stall_us = FIRST_STALL_US; stall_us < ROOT_PIN_IDLE_US; stall_us *= 8) {
-		if (!try_to_pin(&p, stall_us, err) ||
-		    (!p.pinned && !root_check(node, cid, mem, missing, err)))
+		if (!try_to_pin(&p, stall_us, err))
 			return false;
-		if (p.pinned || *missing)
+		if (p.pinned)
+			return true;
+		if (!p.is_too_large && !root_check(node, cid, mem, &stat, err))
+			return false;
+		*missing = p.is_too_large ? "it links to blocks that were not sent" : stat.missing;
+		if (*missing)
 			return true;
 	}
 	return err_set(err, ERR_UNAVAILABLE, "Kubo has the uploaded content but does not pin it");
+}
+
+bool root_pin(struct node_link *node, struct slice cid, struct clock *clock, struct arena *mem,
+	      const char **missing, struct err *err)
+{
+	return root_pin_within(node, cid, UINT64_MAX, clock, mem, missing, err);
 }
 
 bool root_pin_direct(struct node_link *node, struct slice cid, struct arena *mem, struct err *err)

@@ -1,13 +1,23 @@
 /* root_pin.h -- checks and pins a DAG that was uploaded to a node, without fetching any of it. */
 #pragma once
 
+#include "dag/block_links.h"
 #include "nodes/nodes.h"
 
 #define ROOT_PIN_IDLE_US (5 * US_PER_MIN) /* a node that is silent for this long has failed */
 
-/* Reads the whole DAG.  *missing is Kubo's message about a block that it lacks, or NULL. */
-bool root_check(struct node_link *node, struct slice cid, struct arena *mem, const char **missing,
+struct root_stat {
+	const char *missing; /* Kubo's message about a block that it lacks, or NULL */
+	uint64_t bytes, blocks;
+};
+
+/* Reads the whole DAG. */
+bool root_check(struct node_link *node, struct slice cid, struct arena *mem, struct root_stat *out,
 		struct err *err) MUST_CHECK;
+
+/* Calls `each` for the blocks below the root, perhaps twice.  It fails if one is missing. */
+bool root_list_blocks(struct node_link *node, const struct cid *root, block_link_fn *each,
+		      void *ctx, struct err *err) MUST_CHECK;
 
 /* Sets *has if the node stores this one block. */
 bool root_has_block(struct node_link *node, const struct cid *cid, bool *has,
@@ -17,6 +27,11 @@ bool root_has_block(struct node_link *node, const struct cid *cid, bool *has,
  * DAG once unless that stalls.  If *missing is set, as by root_check(), nothing was pinned. */
 bool root_pin(struct node_link *node, struct slice cid, struct clock *clock, struct arena *mem,
 	      const char **missing, struct err *err) MUST_CHECK;
+
+/* The same for a DAG that was not checked.  Kubo would fetch what it lacks, so one above `max_bytes` counts as incomplete. */
+bool root_pin_within(struct node_link *node, struct slice cid, uint64_t max_bytes,
+		     struct clock *clock, struct arena *mem, const char **missing,
+		     struct err *err) MUST_CHECK;
 
 /* The same for a root block alone, which the node has.  Any pin that it has there stays as it is. */
 bool root_pin_direct(struct node_link *node, struct slice cid, struct arena *mem,

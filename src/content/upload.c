@@ -1,51 +1,11 @@
 #include "content/upload.h"
 
 #include <assert.h>
-#include <stdlib.h>
 
 #include "base/log.h"
 #include "base/percent.h"
-#include "content/root_pin.h"
+#include "content/upload_steps.h"
 #include "model/excerpt.h"
-#include "service/pins/gate.h"
-
-#define SAMPLES_MAX 32
-
-struct root {
-	struct cid cid;
-	struct slice text;
-	struct pin_ask ask;
-	struct pins_reservation reservation;
-	struct upload_entry entry;
-	bool incomplete; /* of a partial CAR */
-};
-
-struct upload {
-	struct upload_request request;
-	struct arena *mem;
-	struct upload_status status;
-	struct pin_settings settings; /* of the pins */
-	struct slice_list predecessor_nodes;
-	struct node_loan loan;
-	struct node_call *call;
-	struct upload_body *body; /* NULL: it is passed on verbatim */
-	struct kubo_objects entries;
-	struct gate deny_gate;
-	struct err entry_fault; /* of take_entry() */
-	uint64_t received, sent, quota_left;
-	const char *over_quota; /* why only a repetition is accepted; NULL: there is room */
-	bool node_failed;       /* so what is left is not the owner's fault */
-	bool has_unpinned;      /* a root that is not pinned yet */
-	struct buf name, cid;   /* of the newest entry, which is the root in the end */
-	uint64_t size;
-	size_t n_top_level;
-	struct root *roots;
-	size_t n_roots, roots_cap;
-	struct cid *samples; /* blocks 1, 2, 4, 8 and so on of the CARs */
-	size_t n_samples;
-	uint64_t n_blocks;
-	struct upload_imported imported;
-};
 
 bool upload_option(struct upload_options *o, struct slice name, struct slice value,
 		   struct arena *mem, bool *known, struct err *err)
@@ -78,448 +38,159 @@ bool upload_option(struct upload_options *o, struct slice name, struct slice val
 	return true;
 }
 
-/* ---- the body --------------------------------------------------------------------------- */
+/* ---- refusals ---- */
 
-static bool is_running(const struct upload *u)
-{
-	return u->status.state == UPLOAD_RUNNING;
-}
-
-static bool refuse(struct upload *u, enum upload_state state, const char *why)
+bool upload_refuse(struct upload *u, enum upload_state state, const char *why)
 {
 	u->status.state = state;
 	u->status.result.why = why;
 	return true;
 }
 
-static bool refuse_for_quota(struct upload *u, const char *why)
+bool upload_refuse_for_quota(struct upload *u, const char *why)
 {
 	u->status.result.outcome = PINS_QUOTA;
-	return refuse(u, UPLOAD_REFUSED, why);
+	return upload_refuse(u, UPLOAD_REFUSED, why);
 }
 
-static bool stores_nothing(const struct upload *u)
+bool upload_refuse_as_collected(struct upload *u)
 {
-	return u->request.options.only_hash || u->over_quota;
-}
-
-static bool refuse_as_collected(struct upload *u)
-{
-	return refuse(
+	return upload_refuse(
 		u, UPLOAD_UNAVAILABLE,
 		"a garbage collection that was started on the Kubo node removed uploaded blocks "
 		"before they were pinned; upload again");
 }
 
 /* The gate's operation for imports applies the deny list and nothing else. */
-static bool check_denied(struct upload *u, const struct cid *cid, struct slice name,
-			 struct err *err)
+void upload_check_denied(struct upload *u, const struct cid *cid, struct slice name)
 {
 	const struct gate_request request = { GATE_IMPORT, cid_slice(cid) };
 	struct gate_verdict verdict;
 	char text[CID_TEXT_MAX];
+	struct err err;
 
-	if (!is_running(u) || u->request.options.only_hash)
-		return true;
+	if (!upload_is_running(u) || u->request.options.only_hash || u->fault.code != ERR_NONE)
+		return;
 	arena_reset(u->deny_gate.mem);
-	if (!gate_check(&u->deny_gate, &request, &verdict, err))
-		return false;
+	if (!gate_check(&u->deny_gate, &request, &verdict, &err)) {
+		u->fault = err;
+		return;
+	}
 	if (verdict.outcome == PINS_DONE)
-		return true;
+		return;
 	cid_text(cid, 0, text);
 	u->status.result.outcome = verdict.outcome;
 	u->status.denied_cid = arena_printf(u->mem, "%s", text);
-	return refuse(u, UPLOAD_REFUSED,
+	upload_refuse(u, UPLOAD_REFUSED,
 		      arena_printf(u->mem, "%s (%s%s%s)", verdict.why, excerpt(name).text,
 				   name.len > 0 ? ", " : "", text));
 }
 
-static struct upload_entry newest(const struct upload *u)
+bool upload_fits_quota(struct upload *u, uint64_t bytes)
 {
-	return (struct upload_entry){ buf_slice(&u->name), buf_slice(&u->cid), u->size };
-}
-
-static struct root *add_root(struct upload *u, const struct cid *cid)
-{
-	char text[CID_TEXT_MAX];
-
-	u->roots = arena_grow(u->mem, u->roots, u->n_roots, &u->roots_cap, sizeof(*u->roots));
-	u->roots[u->n_roots] =
-		(struct root){ *cid, arena_copy(u->mem, SLICE_OF(text, cid_text(cid, 0, text))),
-			       u->request.options.ask };
-	u->roots[u->n_roots].entry.cid = u->roots[u->n_roots].text;
-	return &u->roots[u->n_roots++];
-}
-
-static bool has_room_for_root(const struct upload *u, struct err *err)
-{
-	return u->n_roots < UPLOAD_ROOTS_MAX ||
-	       err_set(err, ERR_INVALID, "an upload may have at most %d roots", UPLOAD_ROOTS_MAX);
-}
-
-static void add_entry_root(struct upload *u, const struct cid *cid, struct upload_entry entry)
-{
-	add_root(u, cid)->entry =
-		(struct upload_entry){ arena_copy(u->mem, entry.name),
-				       arena_copy(u->mem, entry.cid), entry.size };
-}
-
-/* False if `object` is not an entry of Kubo's reply to the upload's command. */
-static bool read_entry(enum upload_kind kind, const json_t *object, struct upload_entry *out)
-{
-	const json_t *name = json_object_get(object, "Name"),
-		     *size = json_object_get(object, "Size");
-	const json_t *cid = kind == UPLOAD_FILES ? json_object_get(object, "Hash")
-			    : kind == UPLOAD_BLOCKS
-				    ? json_object_get(object, "Key")
-				    : json_object_get(json_object_get(object, "Cid"), "/");
-
-	*out = (struct upload_entry){ json_is_string(name) ? json_slice(name) : SLICE_LIT(""),
-				      json_slice(cid),
-				      json_is_string(size)
-					      ? strtoull(json_string_value(size), NULL, 10)
-					      : (uint64_t)json_integer_value(size) };
-	return json_is_string(cid) && (kind != UPLOAD_FILES || json_is_string(name));
-}
-
-static void report_entry(struct upload *u, const struct upload_entry *entry)
-{
-	if (entry->cid.len > 0 && u->request.entry && is_running(u) &&
-	    !u->request.entry(u->request.ctx, entry))
-		refuse(u, UPLOAD_TOO_LARGE, "the upload has too many files for a buffered reply");
-}
-
-static void take_stats(struct upload *u, const json_t *stats)
-{
-	if (!stats)
-		return;
-	u->imported.blocks = (uint64_t)json_integer_value(json_object_get(stats, "BlockCount"));
-	u->imported.bytes = (uint64_t)json_integer_value(json_object_get(stats, "BlockBytesCount"));
-}
-
-static void take_entry(void *ctx, const json_t *object)
-{
-	struct upload *u = ctx;
-	const struct upload_options *o = &u->request.options;
-	const struct upload_entry previous = newest(u);
-	struct upload_entry entry;
-	struct cid parsed;
-	struct err err;
-	bool top_level;
-
-	take_stats(u, json_object_get(object, "Stats"));
-	if (!read_entry(o->kind, object, &entry) || u->entry_fault.code != ERR_NONE)
-		return;
-	if (!cid_parse(entry.cid, &parsed, NULL, &err) ||
-	    !check_denied(u, &parsed, entry.name, &err)) {
-		u->entry_fault = err;
-		return;
-	}
-	top_level = !memchr(entry.name.ptr, '/', entry.name.len);
-	if (o->several_roots && !o->wrap) {
-		if (!top_level)
-			report_entry(u, &entry);
-		else if (has_room_for_root(u, &u->entry_fault))
-			add_entry_root(u, &parsed, entry);
-		return;
-	}
-	report_entry(u, &previous);
-	u->name.len = u->cid.len = 0;
-	buf_add_slice(&u->name, entry.name);
-	buf_add_slice(&u->cid, entry.cid);
-	u->size = entry.size;
-	u->n_top_level += top_level;
-}
-
-/* Tools write bafkqaaa where the format demands a root and they have none. */
-static bool is_placeholder(const struct cid *cid)
-{
-	return slice_eq(cid_multihash(cid), SLICE_LIT("\0\0"));
-}
-
-static bool take_car_root(void *ctx, const struct cid *cid, struct slice filename, struct err *err)
-{
-	struct upload *u = ctx;
-	const struct upload_options *o = &u->request.options;
-	struct root *root;
-
-	if (o->root || is_placeholder(cid))
-		return true;
-	for (size_t i = 0; i < u->n_roots; i++)
-		if (cid_eq(&u->roots[i].cid, cid))
-			return true;
-	if (!has_room_for_root(u, err))
-		return false;
-	root = add_root(u, cid);
-	if (o->name_roots && filename.len > 0) {
-		root->ask.name = arena_copy(u->mem, filename);
-		root->ask.given |= ASK_NAME;
-	}
-	return true;
-}
-
-static bool take_car_block(void *ctx, const struct cid *cid, struct err *err)
-{
-	struct upload *u = ctx;
-
-	u->n_blocks++;
-	if ((u->n_blocks & (u->n_blocks - 1)) == 0 && u->n_samples < SAMPLES_MAX)
-		u->samples[u->n_samples++] = *cid;
-	return check_denied(u, cid, SLICE_LIT(""), err);
-}
-
-/* Refuses the upload unless it may have this many bytes. */
-static bool fits(struct upload *u, uint64_t bytes)
-{
-	if (bytes > u->request.max_bytes) {
-		refuse(u, UPLOAD_TOO_LARGE,
-		       arena_printf(u->mem,
-				    "the upload is larger than %llu bytes (upload.max_size)",
-				    (unsigned long long)u->request.max_bytes));
-	} else if (bytes > u->quota_left) {
-		refuse_for_quota(
+	if (bytes > u->prospect.bytes_left)
+		upload_refuse_for_quota(
 			u,
 			arena_printf(u->mem,
 				     "the upload is larger than the %llu bytes left in the quota",
-				     (unsigned long long)u->quota_left));
-	}
-	return is_running(u);
+				     (unsigned long long)u->prospect.bytes_left));
+	return upload_is_running(u);
+}
+
+bool upload_fits(struct upload *u, uint64_t bytes)
+{
+	if (bytes <= u->request.max_bytes)
+		return upload_fits_quota(u, bytes);
+	upload_refuse(u, UPLOAD_TOO_LARGE,
+		      arena_printf(u->mem, "the upload is larger than %llu bytes (upload.max_size)",
+				   (unsigned long long)u->request.max_bytes));
+	return false;
 }
 
 /* Kubo reports the failures of its node as it does a bad request. */
-static bool blame_node(struct upload *u, const struct err *err)
+bool upload_blame_node(struct upload *u, const struct err *err)
 {
 	enum kubo_outcome outcome = kubo_classify(500, exchange_error_text(err));
 
 	if (err->code == ERR_DENIED) {
 		log_err(LOG_WARN, err, "upload failed");
 		u->node_failed = true;
-		return refuse(u, UPLOAD_NODE_REFUSED, arena_printf(u->mem, "%s", err->text));
+		return upload_refuse(u, UPLOAD_NODE_REFUSED, arena_printf(u->mem, "%s", err->text));
 	}
 	if (err->code == ERR_UNAVAILABLE && slice_starts_with(slice_str(err->text), NODE_FAULT)) {
 		u->node_failed = true;
-		return refuse(u, UPLOAD_UNAVAILABLE,
-			      arena_printf(u->mem, "%s; a retry prefers another node", err->text));
+		return upload_refuse(u, UPLOAD_UNAVAILABLE,
+				     arena_printf(u->mem, "%s; a retry prefers another node",
+						  err->text));
 	}
 	if (err->code != ERR_INVALID)
 		return false;
 	if (outcome == KUBO_NOT_LOCAL)
-		return refuse_as_collected(u);
+		return upload_refuse_as_collected(u);
 	u->node_failed = outcome == KUBO_DISK_FULL || outcome == KUBO_RESTARTING;
 	if (outcome == KUBO_DISK_FULL)
-		return refuse(u, UPLOAD_UNAVAILABLE, "the disk of the Kubo node is full");
+		return upload_refuse(u, UPLOAD_UNAVAILABLE, "the disk of the Kubo node is full");
 	return outcome == KUBO_RESTARTING &&
-	       refuse(u, UPLOAD_UNAVAILABLE, "the Kubo node stopped during the upload");
+	       upload_refuse(u, UPLOAD_UNAVAILABLE, "the Kubo node stopped during the upload");
 }
 
-/* ---- after the body --------------------------------------------------------------------- */
-
-static bool find_roots(struct upload *u, struct err *err)
-{
-	const struct upload_options *o = &u->request.options;
-	struct cid cid;
-
-	if (o->root)
-		add_root(u, o->root);
-	if (o->car && u->n_roots == 0)
-		return err_set(err, ERR_INVALID,
-			       "the CAR names no root; name one with root=CID (--root), or send it "
-			       "together with the part that does");
-	if (o->replaced && u->n_roots > 1)
-		return err_set(err, ERR_INVALID,
-			       "%zu roots cannot replace one pin; name one with root=CID (--root)",
-			       u->n_roots);
-	if (u->n_roots > 0)
-		return true;
-	if (u->cid.len == 0)
-		return err_set(err, ERR_INVALID, "the upload contains no file");
-	if (u->n_top_level > 1 && !o->wrap)
-		return err_set(err, ERR_INVALID,
-			       "the upload has several top-level entries; send one, or set "
-			       "wrap-with-directory=true");
-	if (!cid_parse(buf_slice(&u->cid), &cid, NULL, err))
-		return false;
-	add_entry_root(u, &cid, newest(u));
-	return true;
-}
-
-/* The CAR is not to blame if the node lacks a block that it was sent. */
-static bool check_car(struct upload *u, struct root *root, struct err *err)
-{
-	const char *missing;
-	bool has = true;
-
-	if (!root_check(u->loan.link, root->text, u->mem, &missing, err))
-		return blame_node(u, err);
-	for (size_t i = 0; missing && has && i < u->n_samples; i++)
-		if (!root_has_block(u->loan.link, &u->samples[i], &has, err))
-			return blame_node(u, err);
-	if (!has)
-		return refuse_as_collected(u);
-	root->incomplete = missing != NULL;
-	u->has_unpinned |= root->incomplete;
-	return !missing || u->request.options.partial ||
-	       err_set(err, ERR_INVALID,
-		       "the uploaded content is incomplete; send all of its CARs together: %s",
-		       missing);
-}
-
-/* The node that has the content is the first to be asked for a copy. */
-static void prefer_node(const struct upload *u, struct slice_list *allocations)
-{
-	struct slice *peers;
-
-	if (slice_list_has(*allocations, u->loan.peer_id))
-		return;
-	peers = arena_new_array(u->mem, struct slice, allocations->n + 1);
-	peers[0] = u->loan.peer_id;
-	for (size_t i = 0; i < allocations->n; i++)
-		peers[i + 1] = allocations->at[i];
-	*allocations = (struct slice_list){ peers, allocations->n + 1 };
-}
-
-static bool request_pin(struct upload *u, struct root *root, bool dry_run, struct err *err)
-{
-	struct pins_call call = u->request.call;
-
-	call.dry_run = dry_run;
-	call.reservation = &root->reservation;
-	if (!u->request.pin(u->request.ctx, &call, &root->ask, &u->status.result, err))
-		return false;
-	if (u->status.result.outcome != PINS_DONE)
-		u->status.state = UPLOAD_REFUSED;
-	return true;
-}
-
-/* Sets *held if the request will change a pin whose copies are complete. */
-static bool is_held(const struct upload *u, const struct root *root, bool *held, struct err *err)
-{
-	const struct owner_pin *pin = NULL;
-
-	if (u->request.options.reuses_pin &&
-	    !store_find_cid(pins_options_of(u->request.pins)->store, u->request.call.owner,
-			    root->ask.cid, u->mem, &pin, err))
-		return false;
-	*held = pin && pin->mode != PIN_DIRECT &&
-		(pin->status == STATUS_PINNED || pin->status == STATUS_EXPIRING);
-	return true;
-}
-
-static bool admit_root(struct upload *u, struct root *root, struct err *err)
-{
-	const struct upload_options *o = &u->request.options;
-	bool held;
-
-	root->ask.cid = cid_slice(&root->cid);
-	if (!is_held(u, root, &held, err))
-		return false;
-	if (!held && u->over_quota)
-		return refuse_for_quota(u, u->over_quota);
-	if (!held)
-		prefer_node(u, &root->ask.allocations);
-	return ((!o->car && o->kind == UPLOAD_FILES) || check_car(u, root, err)) &&
-	       (!is_running(u) || request_pin(u, root, true, err));
-}
-
-static bool keep_root(struct upload *u, struct root *root, struct err *err)
-{
-	const char *missing = NULL;
-
-	if (!root->incomplete && !u->over_quota &&
-	    !root_pin(u->loan.link, root->text, pins_options_of(u->request.pins)->clock, u->mem,
-		      &missing, err))
-		return blame_node(u, err);
-	return missing ? refuse_as_collected(u) : request_pin(u, root, false, err);
-}
-
-/* A client must not take this for a failure without effect, which it would repeat. */
-static bool fail_midway(struct upload *u, size_t n_pinned, bool ok, const struct err *err)
-{
-	const char *why = ok ? u->status.result.why : err_code_name(err->code);
-
-	return refuse(u, UPLOAD_PARTLY_DONE,
-		      arena_printf(u->mem, "only the first %zu of %zu roots were pinned: %s",
-				   n_pinned, u->n_roots, why));
-}
-
-static bool finish(struct upload *u, struct err *err)
-{
-	const struct upload_options *o = &u->request.options;
-	struct upload_root *roots;
-
-	if (!find_roots(u, err))
-		return false;
-	for (size_t i = 0; i < u->n_roots && is_running(u) && !o->only_hash; i++)
-		if (!admit_root(u, &u->roots[i], err))
-			return false;
-	if (!is_running(u))
-		return true;
-	roots = arena_new_array(u->mem, struct upload_root, u->n_roots);
-	for (size_t i = 0; i < u->n_roots; i++) {
-		bool ok = o->only_hash || keep_root(u, &u->roots[i], err);
-
-		if (!ok || !is_running(u))
-			return i == 0 ? ok : fail_midway(u, i, ok, err);
-		roots[i] = (struct upload_root){ .entry = u->roots[i].entry,
-						 .pin = u->status.result.pin,
-						 .imported = u->imported };
-	}
-	u->status.state = UPLOAD_DONE;
-	u->status.roots = roots;
-	u->status.n_roots = u->n_roots;
-	return true;
-}
-
-bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *err)
-{
-	assert(is_running(u) && u->call);
-	u->received += bytes.len;
-	if (!fits(u, u->received))
-		return true;
-	if (u->body && !upload_body_feed(u->body, bytes, last, &bytes, err))
-		return false;
-	u->sent += is_running(u) ? bytes.len : 0;
-	if (is_running(u) && !node_call_send(u->call, bytes, last, &u->entries, err))
-		return !is_running(u) || blame_node(u, err);
-	if (u->entry_fault.code != ERR_NONE) {
-		*err = u->entry_fault;
-		return false;
-	}
-	return !last || !is_running(u) || finish(u, err);
-}
+/* ---- the end ---- */
 
 const struct upload_status *upload_status(const struct upload *u)
 {
 	return &u->status;
 }
 
-/* The node keeps what it was sent until its next garbage collection. */
-static void note_leftover(const struct upload *u)
+/* A node keeps what it was sent until its next garbage collection.  That is held against the owner only if the upload has failed. */
+static void note_leftover(const struct upload *u, const struct target *t)
 {
 	const struct pins_options *o = pins_options_of(u->request.pins);
-	const struct leftover sent = { u->request.call.owner, (int64_t)u->sent };
+	const bool is_pinned = u->status.state == UPLOAD_DONE && !u->has_unpinned;
+	struct leftover left = { .owner = u->request.call.owner };
+	uint64_t sent = t->state == TARGET_UNNEEDED ? 0 : u->sent;
 	struct err err;
 
-	if (!o->leftovers || u->sent == 0 || u->node_failed || stores_nothing(u) ||
-	    (u->status.state == UPLOAD_DONE && !u->has_unpinned))
+	if (u->push)
+		sent = push_sent(u->push, t);
+	if (!o->leftovers || sent == 0 || upload_stores_nothing(u))
 		return;
-	if (!leftovers_add(&(struct documents){ o->store, o->clock }, u->loan.peer_no, false, &sent,
+	if (u->node_failed || (is_pinned && t->state != TARGET_UNNEEDED))
+		return;
+	if (is_pinned)
+		left.removed = sent;
+	else
+		left.bytes = (int64_t)sent;
+	if (!leftovers_add(&(struct documents){ o->store, o->clock }, t->loan.peer_no, false, &left,
 			   1, &err))
 		log_err(LOG_WARN, &err, "cannot count what a failed upload has left");
 	leftovers_forget(o->leftovers);
 }
 
+static void log_dropout(const struct target *t)
+{
+	if (t->state == TARGET_FAILED || t->state == TARGET_BEHIND)
+		log_warn("node %u dropped out of an upload: %s", t->loan.peer_no,
+			 t->state == TARGET_FAILED ? t->why.text
+						   : "it was far behind another node");
+}
+
 void upload_close(struct upload *u)
 {
 	node_call_free(TAKE(u->call));
-	note_leftover(u);
-	u->sent = 0;
-	node_loan_return(&u->loan);
+	for (size_t i = 0; i < u->targets.n; i++) {
+		note_leftover(u, &u->targets.at[i]);
+		if (u->status.state == UPLOAD_DONE || (u->node_failed && u->targets.n > 1))
+			log_dropout(&u->targets.at[i]);
+	}
+	push_free(TAKE(u->push));
+	targets_close(&u->targets);
 	for (size_t i = 0; i < u->n_roots; i++)
 		pins_release(u->request.pins, u->request.call.owner, &u->roots[i].reservation);
 	kubo_objects_free(&u->entries);
+	form_dag_free(TAKE(u->dag));
 	upload_body_free(TAKE(u->body));
 	arena_free(TAKE(u->deny_gate.mem));
+	buf_free(&u->blocks);
 	buf_free(&u->name);
 	buf_free(&u->cid);
 }
@@ -533,9 +204,7 @@ struct upload *upload_new(const struct upload_request *request, struct arena *me
 	*u = (struct upload){
 		.request = *request,
 		.mem = mem,
-		.entries = { take_entry, u },
 		.deny_gate = { pins_options_of(request->pins)->store, arena_new() },
-		.quota_left = UINT64_MAX,
 	};
 	return u;
 }
@@ -546,9 +215,11 @@ static const char *conflict_in(const struct upload_options *o)
 		return "a CAR cannot be wrapped in a directory";
 	if (o->only_hash && (o->car || o->replaced))
 		return "only-hash cannot be combined with format=car or replace";
+	if (o->delta && (!o->car || !o->replaced))
+		return "delta requires format=car and replace";
 	if (!o->car && (o->root || o->name_roots))
 		return "root and name-roots require format=car";
-	return o->root && is_placeholder(o->root)
+	return o->root && root_is_placeholder(o->root)
 		       ? "root is the placeholder of a CAR without a root"
 		       : NULL;
 }
@@ -562,72 +233,158 @@ static bool may_repeat_over_quota(const struct upload_options *o)
 bool upload_check(struct upload *u, struct err *err)
 {
 	const struct upload_request *r = &u->request;
-	struct pins_prospect prospect;
 
 	if (conflict_in(&r->options))
 		return err_set(err, ERR_INVALID, "%s", conflict_in(&r->options));
-	if (!r->options.only_hash) {
+	u->prospect = (struct pins_prospect){ .bytes_left = UINT64_MAX };
+	u->over_quota = NULL;
+	if (!pins_key_is_done(r->pins, &r->call, r->options.ask.key, u->mem, &u->is_replay, err))
+		return false;
+	if (!upload_stores_nothing(u)) {
 		if (!pins_check_create(r->pins, &r->call, r->options.replaced, &r->options.ask,
-				       u->mem, &u->status.result, &prospect, err))
+				       u->mem, &u->status.result, &u->prospect, err))
 			return false;
-		u->over_quota = NULL;
-		if (u->status.result.outcome == PINS_QUOTA && may_repeat_over_quota(&r->options)) {
+		if (u->status.result.outcome == PINS_QUOTA && may_repeat_over_quota(&r->options))
 			u->over_quota = u->status.result.why;
-			prospect = (struct pins_prospect){ .bytes_left = UINT64_MAX };
-		} else if (u->status.result.outcome != PINS_DONE) {
-			return refuse(u, UPLOAD_REFUSED, u->status.result.why);
-		}
-		u->quota_left = prospect.bytes_left;
-		u->settings = prospect.settings;
-		u->predecessor_nodes = prospect.predecessor_nodes;
+		else if (u->status.result.outcome != PINS_DONE)
+			return upload_refuse(u, UPLOAD_REFUSED, u->status.result.why);
 	}
-	fits(u, r->announced_bytes);
+	upload_fits(u, r->announced_bytes);
 	return true;
 }
 
-static const char *command_of(const struct upload_options *o, bool only_hash, struct arena *mem)
+const char *upload_add_options(const struct upload *u)
 {
-	if (o->car)
-		return "dag/import?pin-roots=false&stats=true";
-	if (o->kind != UPLOAD_FILES)
-		return arena_printf(mem, "%s/put?pin=false%s",
-				    o->kind == UPLOAD_BLOCKS ? "block" : "dag",
-				    o->add_query ? o->add_query : "");
-	return arena_printf(mem, "add?pin=false&progress=false&wrap-with-directory=%s%s%s",
-			    o->wrap ? "true" : "false", only_hash ? "&only-hash=true" : "",
-			    import_profile_query(o->profile, o->add_query ? o->add_query : "",
-						 mem));
+	const struct upload_options *o = &u->request.options;
+
+	return import_profile_query(o->profile, o->add_query ? o->add_query : "", u->mem);
+}
+
+static struct node_needs needs_of(const struct upload *u)
+{
+	const struct slice_list allocations = u->request.options.ask.allocations;
+
+	return (struct node_needs){
+		.zones = u->prospect.settings.zones,
+		.tags = u->prospect.settings.peer_tags,
+		.preferred = allocations.n > 0 ? allocations : u->prospect.predecessor_nodes,
+		.bytes = upload_stores_nothing(u) ? 0 : u->request.announced_bytes + 1
+	};
+}
+
+static size_t targets_wanted(const struct upload *u)
+{
+	const int32_t copies = u->prospect.settings.rf_max;
+
+	if (upload_stores_nothing(u) || u->request.options.kind != UPLOAD_FILES)
+		return 1;
+	assert(copies > 0 || copies == REPLICAS_EVERYWHERE);
+	return copies == REPLICAS_EVERYWHERE || copies > TARGETS_MAX ? TARGETS_MAX : (size_t)copies;
+}
+
+static bool refuse_without_node(struct upload *u, const struct node_loan *loan)
+{
+	return upload_refuse(u, loan->never_had_node ? UPLOAD_NO_NODE : UPLOAD_UNAVAILABLE,
+			     loan->refusal);
+}
+
+static bool borrow_targets(struct upload *u, struct err *err)
+{
+	const struct upload_request *r = &u->request;
+	const struct further_needs further = { .n = targets_wanted(u) - 1,
+					       .allocations = r->options.ask.allocations,
+					       .keep_free_bytes = r->keep_free_bytes };
+	const struct slice_list holders = u->prospect.predecessor_nodes;
+	const struct node_needs needs = needs_of(u);
+	struct node_loan loans[TARGETS_MAX];
+	size_t n;
+
+	if (!node_pool_borrow_several(r->pool, &needs, further, u->mem, loans, &n, err))
+		return false;
+	if (n == 0)
+		return refuse_without_node(u, loans);
+	targets_init(&u->targets, loans, n);
+	FOR_EACH_TARGET (t, &u->targets)
+		if (r->options.delta && holders.n > 0 && !slice_list_has(holders, t->loan.peer_id))
+			target_drop(t, TARGET_UNNEEDED);
+	return targets_next(&u->targets, NULL) ||
+	       upload_refuse(
+		       u, UPLOAD_INCOMPLETE,
+		       "no node of the replaced pin can take the new version; send all of it");
+}
+
+struct settings_step {
+	struct import_settings *settings;
+	const char *given;
+	struct build_options options[TARGETS_MAX];
+	bool applies[TARGETS_MAX];
+};
+
+static enum step_result read_settings(struct target *t, void *ctx)
+{
+	struct settings_step *s = ctx;
+
+	return import_settings_read(s->settings, &t->loan, s->given, &s->options[t->index],
+				    &s->applies[t->index], &t->why)
+		       ? STEP_DONE
+		       : STEP_LACKING;
+}
+
+/* The options with which the builder gives the CIDs of all targets.  If there are none, only the first target stays. */
+static const struct build_options *choose_builder(struct upload *u)
+{
+	struct settings_step *s = arena_new_of(u->mem, struct settings_step);
+	const struct target *first;
+	struct err unanswered; /* Kubo's add then fails too, or does not need the settings */
+	bool agree;
+
+	*s = (struct settings_step){ .settings = u->request.import_settings,
+				     .given = upload_add_options(u) };
+	agree = targets_run(&u->targets, read_settings, s, &unanswered) == STEP_DONE;
+	first = targets_next(&u->targets, NULL);
+	if (!first) {
+		upload_refuse(u, UPLOAD_UNAVAILABLE, arena_printf(u->mem, "%s", unanswered.text));
+		return NULL;
+	}
+	FOR_EACH_TARGET (t, &u->targets)
+		agree &= s->applies[t->index] &&
+			 build_options_eq(&s->options[t->index], &s->options[first->index]);
+	if (agree)
+		return &s->options[first->index];
+	while (targets_next(&u->targets, first))
+		target_drop(targets_next(&u->targets, first), TARGET_UNNEEDED);
+	return NULL;
 }
 
 bool upload_start(struct upload *u, struct err *err)
 {
-	const struct upload_request *r = &u->request;
-	const struct upload_options *o = &r->options;
-	const struct upload_body_options body = {
-		slice_str(r->content_type), o->names, o->car, u, take_car_root, take_car_block
-	};
-	const struct node_needs needs = { .zones = u->settings.zones,
-					  .tags = u->settings.peer_tags,
-					  .preferred = o->ask.allocations.n > 0
-							       ? o->ask.allocations
-							       : u->predecessor_nodes,
-					  .bytes = stores_nothing(u) ? 0 : r->announced_bytes + 1 };
-	struct rand rand;
+	const struct upload_options *o = &u->request.options;
+	const struct build_options *build = NULL;
 
-	assert(is_running(u) && !u->call);
-	rand_init_system(&rand);
-	if (o->car)
-		u->samples = arena_new_array(u->mem, struct cid, SAMPLES_MAX);
-	if (((o->car || !o->verbatim) && !upload_body_new(&body, &rand, &u->body, err)) ||
-	    !node_pool_borrow(r->pool, &needs, u->mem, &u->loan, err))
+	assert(upload_is_running(u) && u->targets.n == 0);
+	if (!borrow_targets(u, err))
 		return false;
-	if (!u->loan.link)
-		return refuse(u, u->loan.never_had_node ? UPLOAD_NO_NODE : UPLOAD_UNAVAILABLE,
-			      u->loan.refusal);
-	return node_call_open(u->loan.link,
-			      &(struct kubo_request){ command_of(o, stores_nothing(u), u->mem),
-						      u->body ? upload_body_type(u->body)
-							      : r->content_type,
-						      ROOT_PIN_IDLE_US },
-			      &u->call, err);
+	if (upload_is_running(u) && o->kind == UPLOAD_FILES && !o->car)
+		build = choose_builder(u);
+	targets_return_unneeded(&u->targets);
+	return !upload_is_running(u) || upload_feed_open(u, build, err);
+}
+
+bool upload_build_options(struct upload *u, struct build_options *out, bool *applies,
+			  struct err *err)
+{
+	const struct upload_request *r = &u->request;
+	const struct node_needs needs = needs_of(u);
+	struct node_loan loan;
+	bool ok;
+
+	assert(upload_is_running(u));
+	if (!node_pool_take(r->pool, r->call.owner, &needs, u->mem, &loan, err))
+		return false;
+	if (!loan.link)
+		return refuse_without_node(u, &loan);
+	ok = import_settings_read(r->import_settings, &loan, upload_add_options(u), out, applies,
+				  err);
+	node_loan_return(&loan);
+	return ok;
 }

@@ -1,17 +1,20 @@
 /*
- * upload.h -- streams files or CARs into one Kubo node, local or remote, and pins their roots.
+ * upload.h -- streams files or CARs into the Kubo nodes of their pin, local or remote, and pins their roots.
  *
- *	1. The gate checks all that it can without a CID, and a node is borrowed.
- *	2. Kubo builds the DAG without pinning it, because adding with a pin would rename a pin that
- *	   someone else has on the same CID.  Pinfold starts no garbage collection meanwhile.  Each
- *	   entry that Kubo reports, and each block of a CAR, is checked against the deny list.
+ *	1. The gate checks all that it can without a CID, and the nodes are borrowed.  Pinfold starts no
+ *	   garbage collection on them until the upload ends.
+ *	2. Pinfold builds the DAG and pushes its blocks, or the client's CARs, to all nodes.  Where the
+ *	   builder does not apply, Kubo builds the DAG on one node.  Nothing is pinned yet, because that would
+ *	   rename a foreign pin.  Each entry, and each block of a CAR, is checked against the deny list.
  *	3. The blocks of a CAR's roots are looked up, and a dry run of each request asks the gate
  *	   again, with the CID.
- *	4. A root is pinned on the node.
- *	5. Its request is stored.  It comes last so that the worker does not pin at the same time.
+ *	4. A root is pinned on the nodes.  One of them is enough.
+ *	5. Its request is stored, with the nodes.  It comes last so that the workers do not pin at the same
+ *	   time, and so that an incomplete version replaces nothing.
  *
- * An owner whose quota is used up can repeat an upload of files if `repeat_over_quota` is set.  Kubo
- * then only computes the CIDs, and the upload is refused unless each root is pinned already.
+ * An owner whose quota is used up can repeat an upload of files if `repeat_over_quota` is set.  Only
+ * the CIDs are computed then, and the upload is refused unless each root is pinned already.  An upload
+ * whose idempotency key has a result stores nothing either.
  *
  * If step 5 fails, the inventory check finds the pin.  Removing it here would be unsafe, because
  * another request for the same CID may already rely on it.
@@ -20,6 +23,8 @@
  */
 #pragma once
 
+#include "content/import_settings.h"
+#include "content/push.h"
 #include "interop/upload_body.h"
 #include "kubo/import_profile.h"
 #include "nodes/pool.h"
@@ -40,6 +45,7 @@ struct upload_options {
 	bool only_hash; /* compute the CID, and store nothing */
 	bool verbatim;  /* Kubo gets a form of files unchanged, so `names` does not apply */
 	bool partial; /* a CAR, block or node may link to missing blocks, which the worker then fetches */
+	bool delta;             /* the CAR leaves out the blocks of the replaced pin */
 	bool name_roots;        /* each root's pin is named after the file of its CAR */
 	bool reuses_pin;        /* `pin` changes the owner's pin of the CID if there is one */
 	bool repeat_over_quota; /* with `reuses_pin`; a refusal for the quota then follows the body */
@@ -65,7 +71,8 @@ struct upload_entry {
 struct upload_request { /* what it points to outlives the upload */
 	struct pins *pins;
 	struct node_pool *pool;
-	uint64_t max_bytes;
+	struct import_settings *import_settings;
+	uint64_t max_bytes, keep_free_bytes;
 
 	struct pins_call call;
 	struct upload_options options;
@@ -89,17 +96,15 @@ enum upload_state {
 	UPLOAD_UNAVAILABLE,  /* the node is to blame, so the same upload may succeed later */
 	UPLOAD_NODE_REFUSED, /* by its credentials or a proxy, until an operator acts */
 	UPLOAD_NO_NODE,      /* none has ever answered */
+	UPLOAD_INCOMPLETE,   /* a delta is not enough */
 	UPLOAD_PARTLY_DONE,  /* some of several roots were pinned */
-};
-
-struct upload_imported { /* from all CARs of an upload, as Kubo counts them */
-	uint64_t blocks, bytes;
 };
 
 struct upload_root {
 	struct upload_entry entry;
 	const struct owner_pin *pin; /* NULL with only_hash */
-	struct upload_imported imported;
+	bool is_replay; /* an earlier upload with the same idempotency key has made it */
+	struct push_totals imported; /* of the whole upload */
 };
 
 struct upload_status {
@@ -118,8 +123,12 @@ struct upload *upload_new(const struct upload_request *request, struct arena *me
 /* Refuses the upload if its options and announced size show that it cannot succeed. */
 bool upload_check(struct upload *u, struct err *err) MUST_CHECK;
 
-/* Borrows a node for a running upload that was checked. */
+/* Borrows the nodes for a running upload that was checked. */
 bool upload_start(struct upload *u, struct err *err) MUST_CHECK;
+
+/* Instead of that, asks the first of those nodes as import_settings_read() does, or refuses the upload. */
+bool upload_build_options(struct upload *u, struct build_options *out, bool *applies,
+			  struct err *err) MUST_CHECK;
 
 /* Sends the next part of the body of a running upload.  After the last, it is no longer running. */
 bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *err) MUST_CHECK;
@@ -127,5 +136,5 @@ bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *e
 /* Valid until the upload is closed. */
 const struct upload_status *upload_status(const struct upload *u);
 
-/* Aborts an upload that is running, and returns the node.  It may be called again. */
+/* Aborts an upload that is running, and returns the nodes.  It may be called again. */
 void upload_close(struct upload *u);

@@ -137,7 +137,9 @@ class Upload(servers.Story):
             until(lambda block=first: any(n.has(block) for n in self.nodes), "a node has a block")
         body = part("f") + b"x" + END
         with ThreadPoolExecutor() as pool:
-            fifth = pool.submit(self.p.ask, "POST", "/v1/add", raw=body, headers=FORM, key=key)
+            large = part("f") + bytes(2 << 20) + END
+            fifth = pool.submit(self.p.ask, "POST", "/v1/add", raw=large, headers=FORM, key=key)
+            self.assertEqual(self.p.ask("POST", "/v1/add", raw=body, headers=FORM, key=key).status, 202)
             self.assertEqual(self.p.ask("POST", "/v1/add", raw=body, headers=FORM).status, 202)
             stays(lambda: not fifth.done(), "the owner's fifth upload waits", 1)
             self.send(running[0][0], END)
@@ -149,7 +151,7 @@ class Upload(servers.Story):
             key = self.p.owner_key(f"idle{owner}")
             for _ in range(2):
                 self.begin(key, "")
-        until(lambda: sum(c["Active"] and c["Command"] == "add" for n in self.nodes
+        until(lambda: sum(c["Active"] and c["Command"] == "dag/import" for n in self.nodes
                           for c in n.rpc("diag/cmds").json) >= 8, "all eight run")
         self.assertEqual(self.p.ask("POST", "/v1/add", raw=part("f") + b"y" + END, headers=FORM).status, 202)
 

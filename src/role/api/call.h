@@ -40,6 +40,7 @@ struct api {
 	struct bulk_pace *bulk_pace;
 	struct psa_counts *psa_counts;
 	atomic_bool refuses_transfers;
+	struct import_settings *import_settings;
 	struct node_pool *node_pool;
 	struct slots *download_slots, *gateway_slots;
 	struct rate *gateway_rate;
@@ -304,7 +305,7 @@ route_handler v1_enrol_totp, v1_confirm_totp, v1_remove_totp;
 route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy, v1_put_policy;
 route_handler v1_get_gateway, v1_put_gateway;
 route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
-route_handler v1_add;
+route_handler v1_add, v1_add_settings;
 route_handler v1_list_follows, v1_add_follow, v1_get_follow, v1_remove_follow;
 route_handler v1_slo, v1_attention, v1_summary, v1_count_overdue, v1_bulk_parse;
 route_handler v1_events, v1_unbind_peer;

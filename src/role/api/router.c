@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "content/import_settings.h"
 #include "content/links.h"
 #include "content/published.h"
 #include "content/stored.h"
@@ -42,6 +43,7 @@ struct api *api_new(const struct api_options *options)
 	api->users = users_new(options->users, options->n_users);
 	api->psa_counts = psa_counts_new();
 	api->waiters = waiters_new();
+	api->import_settings = import_settings_new(options->clock);
 	api->node_pool = node_pool_new(options->nodes, options->store, options->clock,
 				       options->upload_slots);
 	api->node_loads =
@@ -65,6 +67,7 @@ void api_free(struct api *api)
 		return;
 	bulk_pace_free(api->bulk_pace);
 	delegates_free(api->delegates);
+	import_settings_free(api->import_settings);
 	node_pool_free(api->node_pool);
 	node_loads_free(api->node_loads);
 	slots_free(api->download_slots);
@@ -244,9 +247,7 @@ static bool run_handler(struct call *c, struct err *err)
 	case REPEAT_NEVER:
 		if (http_header_get(c->req, "Idempotency-Key"))
 			return reply_error(c, API_INVALID,
-					   c->route->stream
-						   ? "uploads do not support Idempotency-Key"
-						   : "this route does not support Idempotency-Key");
+					   "this route does not support Idempotency-Key");
 		break;
 	case REPEAT_OWN:
 		break;
@@ -299,9 +300,10 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 static bool waits_for_node(const struct route *route)
 {
 	static route_handler *const readers[] = {
-		v1_pin_content,   v1_pin_stat,    v1_pin_entries,   v1_download,      proxy_cat,
-		proxy_get,        proxy_ls,       proxy_block_get,  proxy_block_stat, proxy_dag_get,
-		proxy_dag_export, proxy_dag_stat, proxy_files_stat, v1_pin_missing,
+		v1_pin_content,   v1_pin_stat,    v1_pin_entries,   v1_download,
+		proxy_cat,        proxy_get,      proxy_ls,         proxy_block_get,
+		proxy_block_stat, proxy_dag_get,  proxy_dag_export, proxy_dag_stat,
+		proxy_files_stat, v1_pin_missing, v1_add_settings,
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(readers); i++)

@@ -115,6 +115,7 @@ static void every_route_that_changes_something_takes_an_idempotency_key(void **s
 		    { METHOD_POST, "/pins" },
 		    { METHOD_POST, "/pins/{requestid}" },
 		    { METHOD_DELETE, "/pins/{requestid}" },
+		    { METHOD_POST, "/v1/add" },
 		    { METHOD_POST, "/v1/pins" },
 		    { METHOD_PATCH, "/v1/pins/{id}" },
 		    { METHOD_DELETE, "/v1/pins/{id}" },

@@ -2,8 +2,11 @@
 
 #include <stdlib.h>
 
+#include "kubo/import_build.h"
 #include "role/api/slot_wait.h"
 #include "role/api/transfer_watch.h"
+
+#define SHORT_BYTES (((uint64_t)1 << 20) + 4096) /* 1 MiB in a form */
 
 struct stream {
 	struct call *c;
@@ -41,6 +44,8 @@ static enum api_error error_of(const struct upload_status *status)
 		return API_NODE_REFUSED;
 	case UPLOAD_NO_NODE:
 		return API_NO_NODE;
+	case UPLOAD_INCOMPLETE:
+		return API_CONFLICT;
 	case UPLOAD_PARTLY_DONE:
 		return API_INTERNAL;
 	case UPLOAD_RUNNING:
@@ -198,23 +203,56 @@ static const char *header_text(const struct call *c, const char *name)
 	return value ? (const char *)arena_copy(c->mem, *value).ptr : "";
 }
 
-bool upload_stream(struct call *c, const struct upload_options *options, struct upload_face face,
-		   struct err *err)
+static struct upload_request request_of(struct call *c, const struct upload_options *options)
 {
-	struct stream *s = arena_new_of(c->mem, struct stream);
-	const struct upload_request request = {
+	return (struct upload_request){
 		.pins = c->api->options.pins,
 		.pool = c->api->node_pool,
+		.import_settings = c->api->import_settings,
 		.max_bytes = c->api->options.max_upload,
+		.keep_free_bytes = c->api->options.keep_free_bytes,
 		.call = call_pins(c),
 		.options = *options,
 		.content_type = header_text(c, "Content-Type"),
 		.announced_bytes = strtoull(header_text(c, "Content-Length"), NULL, 10),
-		.ctx = s,
 		.entry = take_entry,
 		.pin = store_pin,
 	};
+}
 
+bool upload_reply_settings(struct call *c, const struct upload_options *options, struct err *err)
+{
+	const struct upload_request request = request_of(c, options);
+	struct upload *upload = upload_new(&request, c->mem);
+	const struct upload_status *status = upload_status(upload);
+	struct build_options build;
+	bool applies = false, ok = upload_check(upload, err);
+
+	if (ok && status->state == UPLOAD_RUNNING)
+		ok = upload_build_options(upload, &build, &applies, err);
+	if (ok && status->state == UPLOAD_RUNNING) {
+		json_t *reply = json_pack("{so*}", "import",
+					  applies ? import_build_settings(&build) : NULL);
+		const size_t len = json_dumpb(reply, NULL, 0, JSON_COMPACT);
+
+		c->res->body.len += json_dumpb(reply, (char *)buf_reserve(&c->res->body, len), len,
+					       JSON_COMPACT);
+		json_decref(reply);
+		reply_json(c, 200);
+	} else if (ok) {
+		reply_error(c, error_of(status), status->result.why);
+	}
+	upload_close(upload);
+	return ok;
+}
+
+bool upload_stream(struct call *c, const struct upload_options *options, struct upload_face face,
+		   struct err *err)
+{
+	struct stream *s = arena_new_of(c->mem, struct stream);
+	struct upload_request request = request_of(c, options);
+
+	request.ctx = s;
 	if (!media_type_is(slice_str(request.content_type), "multipart/form-data") &&
 	    (!options->car || options->verbatim))
 		return reply_error(c, API_MEDIA_TYPE, "Content-Type must be multipart/form-data");
@@ -224,7 +262,11 @@ bool upload_stream(struct call *c, const struct upload_options *options, struct 
 	s->watch = transfer_watch(c);
 	s->wait = (struct slot_wait){
 		.slots = node_pool_uploads(c->api->node_pool),
-		.slot = { .owner = c->owner, .evict = evict, .ctx = s },
+		.slot = { .owner = c->owner,
+			  .is_short = request.announced_bytes > 0 &&
+				      request.announced_bytes <= SHORT_BYTES,
+			  .evict = evict,
+			  .ctx = s },
 		.res = c->res,
 		.clock = c->api->options.clock,
 		.stopping = &c->api->refuses_transfers,

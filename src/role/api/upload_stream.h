@@ -22,3 +22,7 @@ struct upload_face {
 /* Replies with an error, waits for a slot, or starts to consume the body with status 200. */
 bool upload_stream(struct call *c, const struct upload_options *options, struct upload_face face,
 		   struct err *err) MUST_CHECK;
+
+/* Replies with the settings by which a client can build the DAG of such an upload itself. */
+bool upload_reply_settings(struct call *c, const struct upload_options *options,
+			   struct err *err) MUST_CHECK;

@@ -97,6 +97,8 @@ static bool own_option(struct upload_options *o, struct slice name, struct slice
 		return read_flag(name, value, &o->only_hash, err);
 	if (slice_eq_str(name, "name-roots"))
 		return read_flag(name, value, &o->name_roots, err);
+	if (slice_eq_str(name, "delta"))
+		return read_flag(name, value, &o->delta, err);
 	if (slice_eq_str(name, "inherit"))
 		return read_flag(name, value, &o->ask.inherit, err);
 	if (slice_eq_str(name, "profile"))
@@ -203,6 +205,8 @@ static void done(void *ctx, const struct upload_root *roots, size_t n, struct bu
 	for (size_t i = 0; i < n; i++)
 		pins[i] = await_report(c, roots[i].pin, until_us);
 	c->res->status = 202;
+	if (roots[n - 1].is_replay)
+		reply_header(c, "Idempotency-Replayed", "true");
 	v1_write_pin(&w, pins[0],
 		     &(struct pin_extra){ .others = pins + 1,
 					  .n_others = n - 1,
@@ -216,7 +220,7 @@ static void failed(void *ctx, enum api_error error, const char *detail, struct b
 	c->res->status = api_error_status(error);
 	c->res->content_type =
 		api_error_body(API_SHAPE_PROBLEM, error, c->res->status, detail, out);
-	if (error == API_UNAVAILABLE)
+	if (error == API_UNAVAILABLE || error == API_KEY_IN_USE)
 		reply_header(c, "Retry-After", api_error_retry(error));
 }
 
@@ -228,19 +232,39 @@ static bool has_car_type(const struct call *c)
 			media_type_is(*type, "application/car"));
 }
 
+static bool read_options(struct call *c, struct upload_options *out, struct err *err)
+{
+	json_t *pin = json_object();
+	bool ok;
+
+	*out = (struct upload_options){ .car = has_car_type(c),
+					.profile = c->api->options.upload_profile };
+	ok = read_query(c, pin, out, err);
+	json_decref(pin);
+	return ok;
+}
+
 bool v1_add(struct call *c, struct err *err)
 {
 	struct adding *a = arena_new_of(c->mem, struct adding);
-	struct upload_options options = { .car = has_car_type(c),
-					  .profile = c->api->options.upload_profile };
-	json_t *pin = json_object();
-	bool ok = read_query(c, pin, &options, err);
+	const struct upload_face face = {
+		.ctx = a, .pin = store_pin, .done = done, .failed = failed
+	};
+	struct upload_options options;
+	struct slice key;
 
-	json_decref(pin);
-	*a = (struct adding){ c, options.replaced };
-	return ok &&
-	       upload_stream(c, &options,
-			     (struct upload_face){
-				     .ctx = a, .pin = store_pin, .done = done, .failed = failed },
-			     err);
+	if (!read_options(c, &options, err))
+		return false;
+	if (!call_key(c, &key))
+		return true;
+	options.ask.key = arena_copy(c->mem, key);
+	*a = (struct adding){ .c = c, .replaced = options.replaced };
+	return upload_stream(c, &options, face, err);
+}
+
+bool v1_add_settings(struct call *c, struct err *err)
+{
+	struct upload_options options;
+
+	return read_options(c, &options, err) && upload_reply_settings(c, &options, err);
 }

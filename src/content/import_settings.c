@@ -1,0 +1,119 @@
+#include "content/import_settings.h"
+
+#include <pthread.h>
+
+#include "base/alloc.h"
+#include "base/map.h"
+#include "kubo/import_build.h"
+#include "kubo/probes.h"
+
+#define FRESH_US        (250 * US_PER_MS)
+#define IDLE_US         (10 * US_PER_S)
+#define REPLY_BYTES_MAX ((size_t)256 << 10)
+
+struct reading {
+	json_t *import;      /* the last settings that were in effect */
+	int64_t process_at;  /* when their daemon ran, by the node's clock */
+	bool is_known;       /* they still are */
+	int64_t fresh_until; /* mono */
+};
+
+struct import_settings {
+	struct clock *clock;
+	pthread_mutex_t lock;
+	struct map readings; /* by peer id */
+};
+
+struct import_settings *import_settings_new(struct clock *clock)
+{
+	struct import_settings *all = xcalloc(1, sizeof(*all));
+
+	all->clock = clock;
+	pthread_mutex_init(&all->lock, NULL);
+	return all;
+}
+
+void import_settings_free(struct import_settings *all)
+{
+	if (!all)
+		return;
+	for (struct reading *r = map_first(&all->readings); r; r = map_next(r))
+		json_decref(r->import);
+	map_free(&all->readings);
+	pthread_mutex_destroy(&all->lock);
+	xfree(all);
+}
+
+static struct kubo_process read_process(struct node_link *link)
+{
+	const struct kubo_request request = { .command = PROBE_EXPVAR, .idle_us = IDLE_US };
+	CLEANUP(node_call_free) struct node_call *call = NULL;
+	CLEANUP(buf_free) struct buf reply = { 0 };
+	struct kubo_step step = { .last = true, .wait_us = US_PER_S, .reply = &reply };
+	struct kubo_process process = { 0 };
+	struct err ignored; /* a proxy need not pass this page */
+	bool ok = node_call_open(link, &request, &call, &ignored);
+
+	while (ok && !step.done && reply.len < REPLY_BYTES_MAX)
+		ok = node_call_step(call, &step, &ignored);
+	for (struct slice rest = buf_slice(&reply); rest.len > 0;)
+		(void)kubo_process_read(slice_cut(&rest, '\n'), &process);
+	return process;
+}
+
+static void take_value(void *ctx, const json_t *object)
+{
+	json_t **value = (json_t **)ctx;
+
+	json_decref(*value);
+	*value = json_incref(json_object_get(object, "Value"));
+}
+
+static bool refresh(struct import_settings *all, struct reading *r, struct node_link *link,
+		    struct err *err)
+{
+	const int64_t asked_at = clock_mono_us(all->clock);
+	json_t *import = NULL;
+	const bool ok = node_ask(link, kubo_probe_command(PROBE_IMPORT, NULL), IDLE_US, take_value,
+				 (void *)&import, err);
+	const bool has_answered = ok || err->code == ERR_INVALID || err->code == ERR_DENIED;
+	const struct kubo_process process = ok ? read_process(link) : (struct kubo_process){ 0 };
+
+	pthread_mutex_lock(&all->lock);
+	r->fresh_until = has_answered ? asked_at + FRESH_US : 0;
+	r->is_known = ok && (json_equal(import, r->import) ||
+			     !kubo_process_ran_at(process, r->process_at));
+	if (ok)
+		r->process_at = process.until_us;
+	if (r->is_known) {
+		json_decref(r->import);
+		r->import = TAKE(import);
+	}
+	pthread_mutex_unlock(&all->lock);
+	json_decref(import);
+	return has_answered;
+}
+
+bool import_settings_read(struct import_settings *all, const struct node_loan *node,
+			  const char *given, struct build_options *out, bool *applies,
+			  struct err *err)
+{
+	char agent[96];
+	struct reading *r;
+	bool is_fresh;
+
+	*applies = false;
+	(void)snprintf(agent, sizeof(agent), "%.*s", SLICE_FMT(node->peer->agent));
+	if (!kubo_matches_builder(agent))
+		return true;
+	pthread_mutex_lock(&all->lock);
+	r = map_ensure(&all->readings, node->peer_id, sizeof(*r));
+	is_fresh = clock_mono_us(all->clock) < r->fresh_until;
+	pthread_mutex_unlock(&all->lock);
+	if (!is_fresh && !refresh(all, r, node->link, err))
+		return false;
+	pthread_mutex_lock(&all->lock);
+	*applies = r->is_known && import_build_options(r->import, given, out);
+	pthread_mutex_unlock(&all->lock);
+	return true;
+}
