@@ -118,6 +118,11 @@ void progress_show_received(struct progress *p, uint64_t received, uint64_t tota
 	show_transfer(p, "received", received, total);
 }
 
+void progress_show_hashed(struct progress *p, uint64_t hashed, uint64_t total)
+{
+	show_transfer(p, "hashed", hashed, total);
+}
+
 void progress_clear(struct progress *p)
 {
 	if (p->shown && p->drawn_us)

@@ -24,6 +24,7 @@ void progress_show(struct progress *p, uint64_t done, uint64_t bad, double share
 /* The same for a transfer; `total` is 0 if it is not known. */
 void progress_show_bytes(struct progress *p, uint64_t sent, uint64_t total);
 void progress_show_received(struct progress *p, uint64_t received, uint64_t total);
+void progress_show_hashed(struct progress *p, uint64_t hashed, uint64_t total);
 
 /* Takes the line away; call it before printing anything else there, and at the end. */
 void progress_clear(struct progress *p);

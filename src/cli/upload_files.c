@@ -1,0 +1,231 @@
+#include "cli/upload_files.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "model/cid.h"
+#include "model/cid_ref.h"
+
+static bool cannot_read(const char *path, struct err *err)
+{
+	return err_set(err, ERR_INVALID, "cannot read %s: %s",
+		       upload_files_is_stdin(path) ? "stdin" : path, strerror(errno));
+}
+
+/* ---- the list ---- */
+
+static bool append(struct upload_files *files, struct local_file file)
+{
+	struct local_file *kept = arena_new_of(files->mem, struct local_file);
+
+	*kept = file;
+	kept->path = arena_printf(files->mem, "%s", file.path);
+	kept->name = arena_printf(files->mem, "%s", file.name);
+	*(files->last ? &files->last->next : &files->first) = kept;
+	files->last = kept;
+	files->n_files += file.kind != LOCAL_DIRECTORY;
+	files->bytes += file.size;
+	files->has_stream |= file.kind == LOCAL_STREAM;
+	return true;
+}
+
+static bool add_entry(struct upload_files *files, const char *path, const char *name,
+		      const struct stat *st, struct err *err);
+
+static bool skip(struct upload_files *files, struct upload_skips *skips, const char *path)
+{
+	if (skips->count++ == 0)
+		skips->first = arena_printf(files->mem, "%s", path);
+	return true;
+}
+
+static bool add_child(struct upload_files *files, const char *dir, const char *dir_name,
+		      const char *child, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const char *path = arena_printf(mem, "%s%s%s", dir,
+					slice_ends_with(slice_str(dir), "/") ? "" : "/", child);
+	const char *name = arena_printf(mem, "%s/%s", dir_name, child);
+	struct stat st;
+
+	if (!strcmp(child, ".") || !strcmp(child, ".."))
+		return true;
+	if (*child == '.' && !files->hidden) { /* a rule for it is not reported as unused */
+		(void)ignore_rules_match(files->ignore, strchr(name, '/') + 1, true);
+		return skip(files, &files->hidden_skips, path);
+	}
+	if (lstat(path, &st) != 0)
+		return cannot_read(path, err);
+	if (ignore_rules_match(files->ignore, strchr(name, '/') + 1, S_ISDIR(st.st_mode)))
+		return skip(files, &files->ignored_skips, path);
+	return add_entry(files, path, name, &st, err);
+}
+
+static bool add_directory(struct upload_files *files, const char *path, const char *name,
+			  struct err *err)
+{
+	struct dirent **children;
+	bool ok = true;
+	int n;
+
+	if (!files->recursive)
+		return err_set(err, ERR_INVALID, "%s is a directory; use -r to upload it", path);
+	n = scandir(path, &children, NULL, alphasort);
+	if (n < 0)
+		return cannot_read(path, err);
+	append(files, (struct local_file){ .kind = LOCAL_DIRECTORY, .path = path, .name = name });
+	for (int i = 0; i < n; i++) {
+		ok = ok && add_child(files, path, name, children[i]->d_name, err);
+		free(children[i]);
+	}
+	free((void *)children);
+	return ok;
+}
+
+static bool add_link(struct upload_files *files, const char *path, const char *name,
+		     struct err *err)
+{
+	char target[PATH_MAX + 1] = "";
+	const ssize_t len = readlink(path, target, PATH_MAX);
+
+	if (len < 0)
+		return cannot_read(path, err);
+	return append(files, (struct local_file){ .kind = LOCAL_LINK,
+						  .path = target,
+						  .name = name,
+						  .size = (uint64_t)len });
+}
+
+static bool add_entry(struct upload_files *files, const char *path, const char *name,
+		      const struct stat *st, struct err *err)
+{
+	if (S_ISDIR(st->st_mode))
+		return add_directory(files, path, name, err);
+	if (S_ISLNK(st->st_mode))
+		return add_link(files, path, name, err);
+	if (!S_ISREG(st->st_mode))
+		return err_set(err, ERR_INVALID, "%s is not a file, directory or link", path);
+	if (access(path, R_OK) != 0)
+		return cannot_read(path, err);
+	return append(files, (struct local_file){ .kind = LOCAL_FILE,
+						  .path = path,
+						  .name = name,
+						  .size = (uint64_t)st->st_size });
+}
+
+static const char *last_part(const char *path, struct arena *mem)
+{
+	struct slice rest = slice_str(path), name = { 0 };
+	char real[PATH_MAX];
+
+	while (rest.len > 0)
+		name = slice_cut(&rest, '/');
+	if ((name.len == 0 || slice_eq_str(name, ".") || slice_eq_str(name, "..")) &&
+	    realpath(path, real))
+		name = slice_str(strrchr(real, '/') + 1);
+	return name.len > 0 ? (const char *)arena_copy(mem, name).ptr : "root";
+}
+
+bool upload_files_is_stdin(const char *path)
+{
+	return !strcmp(path, "-") || !strcmp(path, "/dev/stdin");
+}
+
+const char *upload_files_name(const char *path, struct arena *mem)
+{
+	return upload_files_is_stdin(path) ? "stdin" : last_part(path, mem);
+}
+
+static bool is_cid(const char *path)
+{
+	const int cause = errno;
+	const bool is = cid_parse(cid_ref_split(slice_str(path)).cid, &(struct cid){ 0 }, NULL,
+				  &(struct err){ 0 });
+
+	errno = cause;
+	return is;
+}
+
+bool upload_files_add(struct upload_files *files, const char *path, const char *name,
+		      struct err *err)
+{
+	const struct local_file stream = { .kind = LOCAL_STREAM,
+					   .path = path,
+					   .name = name ? name
+							: upload_files_name(path, files->mem) };
+	struct stat st;
+
+	if (upload_files_is_stdin(path)) {
+		files->one_time |= files->stdin_at < 0;
+		return append(files, stream);
+	}
+	if (stat(path, &st) != 0)
+		return is_cid(path)
+			       ? err_set(err, ERR_INVALID,
+					 "%s is a CID, not a file; use `pinfold pin add` to pin it",
+					 path)
+			       : cannot_read(path, err);
+	if (S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size > 0))
+		return add_entry(files, path, stream.name, &st, err);
+	/* Files in /proc have content although their size is 0. */
+	files->one_time |= !S_ISREG(st.st_mode);
+	return append(files, stream);
+}
+
+/* ---- reading ---- */
+
+void local_reader_close(struct local_reader *r)
+{
+	if (r->open)
+		close(r->fd);
+	r->open = NULL;
+}
+
+static bool open_file(struct local_reader *r, const struct local_file *file, struct err *err)
+{
+	const bool is_stdin = file->kind == LOCAL_STREAM && upload_files_is_stdin(file->path);
+
+	local_reader_close(r);
+	if (is_stdin && r->files->stdin_at >= 0 &&
+	    lseek(STDIN_FILENO, r->files->stdin_at, SEEK_SET) < 0)
+		return cannot_read(file->path, err);
+	r->fd = is_stdin ? fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 0)
+			 : open(file->path, O_RDONLY | O_CLOEXEC);
+	if (r->fd < 0)
+		return cannot_read(file->path, err);
+	r->open = file;
+	return true;
+}
+
+bool local_read(struct local_reader *r, const struct local_file *file, uint64_t offset, size_t len,
+		struct buf *out, struct err *err)
+{
+	uint8_t *into = buf_reserve(out, len + 1);
+
+	if (r->open != file && !open_file(r, file, err))
+		return false;
+	for (size_t done = 0; done < len;) {
+		const ssize_t got =
+			file->kind == LOCAL_STREAM
+				? read(r->fd, into, len)
+				: pread(r->fd, into + done, len - done, (off_t)(offset + done));
+
+		if (got < 0 && errno == EINTR)
+			continue;
+		if (got < 0)
+			return cannot_read(file->path, err);
+		out->len += (size_t)got;
+		done += (size_t)got;
+		if (file->kind == LOCAL_STREAM)
+			break;
+		if (got == 0)
+			return err_set(err, ERR_INVALID, "%s has shrunk while it was read",
+				       file->path);
+	}
+	return true;
+}
