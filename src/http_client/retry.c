@@ -32,7 +32,7 @@ static bool is_transient_status(long status)
 	return status == 429 || status / 10 == 52;
 }
 
-static bool is_transient(struct http_attempt attempt)
+bool http_is_transient(struct http_attempt attempt)
 {
 	if (attempt.status >= 300) /* the status decides, even if the body was cut short */
 		return is_transient_status(attempt.status);
@@ -58,7 +58,7 @@ int64_t http_retry_next_us(const struct http_retry_policy *policy, struct http_a
 	int64_t wait_us;
 
 	assert(made > 0);
-	if (!is_transient(last) || made >= policy->attempts ||
+	if (!http_is_transient(last) || made >= policy->attempts ||
 	    last.retry_after_us > policy->retry_after_max_us)
 		return HTTP_RETRY_NEVER;
 	wait_us = http_retry_wait_us(policy->backoff_us, made - 1, last.retry_after_us, random);

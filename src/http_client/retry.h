@@ -21,6 +21,9 @@ struct http_attempt {
 	long earlier_status;    /* the last error status of the attempts before it, or 0 */
 };
 
+/* Whether it is a transient failure. */
+bool http_is_transient(struct http_attempt attempt);
+
 /* A caller's own schedule. */
 struct http_retry_policy {
 	struct backoff backoff_us;

@@ -1,0 +1,26 @@
+/* upload_retry.h -- whether an upload can be sent again without making a second pin (rule R6).  Pure. */
+#pragma once
+
+#include "http_client/retry.h"
+
+struct upload_attempt {
+	struct http_attempt http;
+	const char *code, *detail; /* of Pinfold's refusal; empty: it is none */
+	bool has_key;
+	bool was_sent_whole;
+};
+
+struct upload_history { /* zeroed at first */
+	unsigned made;
+	bool may_be_pinned; /* the outcome of some attempt is unknown */
+};
+
+enum upload_next {
+	UPLOAD_ENDS,
+	UPLOAD_AGAIN,
+	UPLOAD_AGAIN_WITHOUT_KEY /* the server is of an earlier release */
+};
+
+/* Adds an attempt to the history, and decides what follows it. */
+enum upload_next upload_retry_decide(struct upload_history *history,
+				     const struct upload_attempt *last);
