@@ -1,6 +1,8 @@
 #include "cli/ignore_rules.h"
 
 #include <fnmatch.h>
+#include <stdlib.h>
+#include <uninorm.h>
 
 #include "model/utf8.h"
 
@@ -15,6 +17,21 @@ struct ignore_rule {
 	bool negated, only_directories, used;
 };
 
+/* macOS stores names decomposed, and people type them composed.  A name that is not UTF-8 stays as it is. */
+static const char *composed(struct slice name, struct arena *mem)
+{
+	size_t len = 0, points = 0;
+	const bool is_ascii_or_binary =
+		!utf8_check(name, &points, &(struct err){ 0 }) || points == name.len;
+	uint8_t *normal = is_ascii_or_binary
+				  ? NULL
+				  : u8_normalize(UNINORM_NFC, name.ptr, name.len, NULL, &len);
+	const struct slice out = arena_copy(mem, normal ? SLICE_OF(normal, len) : name);
+
+	free(normal);
+	return (const char *)out.ptr;
+}
+
 /* With room for one more at each end. */
 static struct segments split(struct slice path, bool at_any_depth, struct arena *mem)
 {
@@ -26,7 +43,7 @@ static struct segments split(struct slice path, bool at_any_depth, struct arena 
 		struct slice segment = slice_cut(&path, '/');
 
 		if (segment.len > 0)
-			out.at[out.n++] = (const char *)arena_copy(mem, segment).ptr;
+			out.at[out.n++] = composed(segment, mem);
 	}
 	return out;
 }

@@ -29,6 +29,9 @@ static void rules_match_as_in_git(void **state UNUSED)
 		{ "a/**", "a", false, true },
 		{ "a/**", "a/b/c", true },
 		{ "?[0-9]", "a/v1", true },
+		{ .rules = "caf\u00e9/*", .path = "cafe\u0301/a", .ignored = true },
+		{ .rules = "e\u0301*", .path = "\u00e9t\u00e9", .ignored = true },
+		{ .rules = "*.log", .path = "\xff.log", .ignored = true },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -6,8 +6,10 @@ load = declare_dependency(
 
 commit_c = vcs_tag(command: [find_program('../../tools/commit')], input: 'commit.c.in', output: 'commit.c')
 
+unistring = meson.get_compiler('c').find_library('unistring', has_headers: 'uninorm.h')
+
 # All of the program but main(), for its tests.
-cli_needs = [server, load, dag, dependency('openssl'), dependency('libsystemd')]
+cli_needs = [server, load, dag, unistring, dependency('openssl'), dependency('libsystemd')]
 cli = declare_dependency(
   link_with: static_library('cli',
     commit_c,
@@ -49,7 +51,14 @@ cli = declare_dependency(
     'cmd/cmd_peer_check.c',
     'cmd/cmd_peer_wait.c',
     'cmd/cmd_add.c',
+    'local_dag.c',
+    'save_car.c',
+    'upload_delta.c',
+    'upload_files.c',
     'upload_form.c',
+    'upload_order.c',
+    'upload_retry.c',
+    'upload_send.c',
     'cmd/cmd_pin.c',
     'cmd/cmd_pin_add.c',
     'cmd/cmd_pin_bulk.c',
@@ -121,7 +130,7 @@ cli = declare_dependency(
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)
 
-foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values', 'table', 'load/histogram']
+foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values', 'table', 'upload_retry', 'load/histogram']
   test('cli/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach

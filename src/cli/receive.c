@@ -123,7 +123,7 @@ static bool take_bytes(void *ctx, struct slice bytes)
 	return true;
 }
 
-static enum exit_code receive(struct sink *s, const char *route, bool ranged, const char *name)
+static enum exit_code receive(struct sink *s, const char *route, const char *name)
 {
 	struct client *client = s->r->client;
 	struct receive_retries retries = { 0 };
@@ -141,7 +141,7 @@ static enum exit_code receive(struct sink *s, const char *route, bool ranged, co
 		last = receive_once(client, route, taker, &s->refusal);
 		if (s->written > taker.from)
 			retries.made = 0;
-	} while ((ranged || s->written == 0) && receive_waits_to_retry(&retries, last));
+	} while (receive_waits_to_retry(&retries, last));
 	if (last.code != CURLE_OK || last.status / 100 != 2)
 		progress_clear(&s->r->progress);
 	if (s->write_errno) {
@@ -155,13 +155,12 @@ static enum exit_code receive(struct sink *s, const char *route, bool ranged, co
 	return code;
 }
 
-enum exit_code receive_to_fd(struct receiver *r, const char *route, bool ranged, int fd,
-			     const char *name)
+enum exit_code receive_to_fd(struct receiver *r, const char *route, int fd, const char *name)
 {
-	return receive(&(struct sink){ r, NULL, fd }, route, ranged, name);
+	return receive(&(struct sink){ r, NULL, fd }, route, name);
 }
 
 enum exit_code receive_to_buf(struct receiver *r, const char *route, struct buf *out)
 {
-	return receive(&(struct sink){ r, out }, route, false, "");
+	return receive(&(struct sink){ r, out }, route, "");
 }

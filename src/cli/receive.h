@@ -11,10 +11,9 @@ struct receiver {
 	uint64_t bytes, total;    /* of all downloads; total is 0 if it is not known */
 };
 
-/* Writes the body to `fd`, which is called `name` in messages.  A transient failure is retried, and
- * after the first byte only if the route is `ranged`.  EXIT_DONE means that all of it was written. */
-enum exit_code receive_to_fd(struct receiver *r, const char *route, bool ranged, int fd,
-			     const char *name);
+/* Writes the body to `fd`, which is called `name` in messages.  A transient failure is retried
+ * with a range.  EXIT_DONE means that all of it was written. */
+enum exit_code receive_to_fd(struct receiver *r, const char *route, int fd, const char *name);
 
 /* Appends the body to the empty `out`.  A retry starts again. */
 enum exit_code receive_to_buf(struct receiver *r, const char *route, struct buf *out);

@@ -63,12 +63,10 @@ static enum exit_code cannot_save(const struct place *p, const char *why)
 	return EXIT_FAILED;
 }
 
-static enum exit_code save_file(const struct place *p, bool car)
+static enum exit_code save_file(const struct place *p)
 {
 	struct receiver *r = &p->s->receiver;
-	const char *as_car =
-		p->s->is_partial ? "content?format=car&partial=true" : "content?format=car";
-	const char *route = content_route(r->client, p->s->id, car ? as_car : "content", p->path);
+	const char *route = content_route(r->client, p->s->id, "content", p->path);
 	const char *temporary;
 	enum exit_code code;
 	struct rand rand;
@@ -79,7 +77,7 @@ static enum exit_code save_file(const struct place *p, bool car)
 	fd = openat(p->dir_fd, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
 	if (fd < 0)
 		return cannot_save(p, strerror(errno));
-	code = receive_to_fd(r, route, !car, fd, p->shown);
+	code = receive_to_fd(r, route, fd, p->shown);
 	if (close(fd) != 0 && !code)
 		code = cannot_save(p, strerror(errno));
 	if (!code && !rename_to_new(p->dir_fd, temporary, p->name))
@@ -168,8 +166,8 @@ static enum exit_code save(const struct place *p, const char *type)
 		return save_directory(p);
 	if (!strcmp(type, "symlink"))
 		return save_link(p);
-	if (!strcmp(type, "file") || !strcmp(type, "car"))
-		return save_file(p, *type == 'c');
+	if (!strcmp(type, "file"))
+		return save_file(p);
 	return cannot_save(p, "it is not a UnixFS file or directory. Use --car to get the DAG.");
 }
 

@@ -1,5 +1,5 @@
 /*
- * save_tree.h -- saves a CAR, and with one request each the files of a server that fetch_tree.h cannot use.
+ * save_tree.h -- saves, with one request each, the files of a server that fetch_tree.h cannot use.
  *
  * Everything is created relative to an open directory, under a name of one segment that must not exist
  * yet.  No link is followed, so nothing in a DAG can lead outside the destination.  A file gets its name
@@ -25,5 +25,5 @@ typedef enum exit_code entry_fn(void *ctx, const json_t *entry);
 enum exit_code content_entries(struct receiver *r, const char *id, const char *path, entry_fn *each,
 			       void *ctx);
 
-/* Saves what is at `path` as `dest`.  `type` is as the API names it, or "car". */
+/* Saves what is at `path` as `dest`.  `type` is as the API names it. */
 enum exit_code save_tree(struct saving *s, const char *path, const char *type, const char *dest);

@@ -107,6 +107,18 @@ static bool part_has_content(const struct unpack *u)
 	return found.st_size > 0 || unlinkat(dir_fd, u->part_name, 0) != 0;
 }
 
+bool unpack_open_as_file(struct unpack *u, int *fd, struct err *err)
+{
+	*fd = openat(u->levels[0].fd, u->part_name,
+		     O_RDWR | NO_LINKS | (u->started ? 0 : O_CREAT | O_EXCL), 0666);
+	if (*fd < 0)
+		return fail(err);
+	if (u->started || lock_part(u, err))
+		return true;
+	close(*fd);
+	return false;
+}
+
 bool unpack_close(struct unpack *u)
 {
 	const bool can_continue = u->started && part_has_content(u);

@@ -34,6 +34,9 @@ struct unpack {
 bool unpack_open(struct unpack *u, const char *dest, const struct cid *root, struct arena *mem,
 		 struct err *err) MUST_CHECK;
 
+/* In place of a walk, opens `part` as one file, which the caller closes. */
+bool unpack_open_as_file(struct unpack *u, int *fd, struct err *err) MUST_CHECK;
+
 /* Releases what it holds, and removes an empty `part`.  True if a later run can continue. */
 bool unpack_close(struct unpack *u);
 

@@ -1,214 +1,122 @@
 #include "cli/upload_form.h"
 
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
+#include "auth/bytes.h"
+#include "base/clock.h"
 #include "base/percent.h"
-#include "model/cid.h"
-#include "model/cid_ref.h"
 
-static bool cannot_read(const char *path, struct err *err)
+/* The name is escaped, because the server decodes it. */
+static void add_head(const struct upload_form *form, const struct local_file *file, struct buf *out)
 {
-	return err_set(err, ERR_INVALID, "cannot read %s: %s", path, strerror(errno));
+	static const char *const types[] = { [LOCAL_FILE] = "octet-stream",
+					     [LOCAL_DIRECTORY] = "x-directory",
+					     [LOCAL_LINK] = "symlink",
+					     [LOCAL_STREAM] = "octet-stream" };
+
+	buf_printf(out, "--%s\r\nContent-Disposition: form-data; name=\"file\"; filename=\"",
+		   form->boundary);
+	percent_add(out, slice_str(file->name), PERCENT_KEEP_UNRESERVED);
+	buf_printf(out, "\"\r\nContent-Type: application/%s\r\n\r\n", types[file->kind]);
 }
 
-/* `name` is escaped, because the server decodes it. */
-static curl_mimepart *add_part(struct upload_form *form, const char *name, const char *type)
+static bool read_stream(struct upload_form *form, struct buf *out, struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	curl_mimepart *part = curl_mime_addpart(form->mime);
+	struct clock clock;
+	int64_t start;
 
-	curl_mime_name(part, "file");
-	curl_mime_filename(part, percent_encode(slice_str(name), mem));
-	curl_mime_type(part, type);
-	return part;
-}
-
-/* ---- input of unknown length ---- */
-
-struct stream {
-	struct upload_form *form;
-	const char *path;
-	int fd; /* -1: not open */
-};
-
-static void close_stream(void *ctx)
-{
-	struct stream *s = ctx;
-
-	if (s->fd > STDIN_FILENO)
-		close(s->fd);
-	s->fd = -1;
-}
-
-static size_t read_stream(char *into, size_t size, size_t n, void *ctx)
-{
-	struct stream *s = ctx;
-	ssize_t got = -1;
-
-	if (s->fd < 0)
-		s->fd = open(s->path, O_RDONLY | O_CLOEXEC);
-	while (s->fd >= 0 && (got = read(s->fd, into, size * n)) < 0 && errno == EINTR)
-		continue;
-	if (got < 0)
-		cannot_read(s->path, &s->form->read_error);
-	if (got <= 0)
-		close_stream(s);
-	return got < 0 ? CURL_READFUNC_ABORT : (size_t)got;
-}
-
-static void add_stream(struct upload_form *form, const char *path, int fd, const char *name)
-{
-	struct stream *s = arena_new_of(form->mem, struct stream);
-
-	*s = (struct stream){ form, path, fd };
-	curl_mime_data_cb(add_part(form, name, "application/octet-stream"), -1, read_stream, NULL,
-			  close_stream, s);
-}
-
-/* ---- trees ---- */
-
-static bool add_entry(struct upload_form *form, const char *path, const char *name,
-		      const struct stat *st, struct err *err);
-
-static bool skip(struct upload_form *form, struct upload_skips *skips, const char *path)
-{
-	if (skips->count++ == 0)
-		skips->first = arena_printf(form->mem, "%s", path);
+	clock_init_system(&clock);
+	start = clock_mono_us(&clock);
+	if (!local_read(&form->reader, form->file, 0, SOURCE_PIECE_BYTES, out, err))
+		return false;
+	if (clock_mono_us(&clock) - start > form->silence_us) {
+		form->silence_us = clock_mono_us(&clock) - start;
+		form->silent_input =
+			upload_files_is_stdin(form->file->path) ? "stdin" : form->file->path;
+	}
 	return true;
 }
 
-static bool add_child(struct upload_form *form, const char *dir, const char *dir_name,
-		      const char *child, struct err *err)
+/* Appends nothing at the end of the file. */
+static bool add_content(struct upload_form *form, struct buf *out, struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const char *path = arena_printf(mem, "%s%s%s", dir,
-					slice_ends_with(slice_str(dir), "/") ? "" : "/", child);
-	const char *name = arena_printf(mem, "%s/%s", dir_name, child);
-	struct stat st;
+	const struct local_file *file = form->file;
+	const uint64_t left = file->size - form->offset;
 
-	if (!strcmp(child, ".") || !strcmp(child, ".."))
-		return true;
-	if (*child == '.' && !form->hidden) { /* a rule for it is not reported as unused */
-		(void)ignore_rules_match(form->ignore, strchr(name, '/') + 1, true);
-		return skip(form, &form->hidden_skips, path);
-	}
-	if (lstat(path, &st) != 0)
-		return cannot_read(path, err);
-	if (ignore_rules_match(form->ignore, strchr(name, '/') + 1, S_ISDIR(st.st_mode)))
-		return skip(form, &form->ignored_skips, path);
-	return add_entry(form, path, name, &st, err);
-}
-
-static bool add_directory(struct upload_form *form, const char *path, const char *name,
-			  struct err *err)
-{
-	struct dirent **children;
-	bool ok = true;
-	int n;
-
-	if (!form->recursive)
-		return err_set(err, ERR_INVALID, "%s is a directory; use -r to upload it", path);
-	n = scandir(path, &children, NULL, alphasort);
-	if (n < 0)
-		return cannot_read(path, err);
-	curl_mime_data(add_part(form, name, "application/x-directory"), "", 0);
-	for (int i = 0; i < n; i++) {
-		ok = ok && add_child(form, path, name, children[i]->d_name, err);
-		free(children[i]);
-	}
-	free((void *)children);
-	return ok;
-}
-
-static bool add_entry(struct upload_form *form, const char *path, const char *name,
-		      const struct stat *st, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	char target[PATH_MAX];
-	curl_mimepart *part;
-	ssize_t len;
-
-	if (S_ISDIR(st->st_mode))
-		return add_directory(form, path, name, err);
-	if (S_ISLNK(st->st_mode)) {
-		len = readlink(path, target, sizeof(target));
-		if (len < 0)
-			return cannot_read(path, err);
-		curl_mime_data(add_part(form, name, "application/symlink"), target, (size_t)len);
-		return true;
-	}
-	if (!S_ISREG(st->st_mode))
-		return err_set(err, ERR_INVALID, "%s is not a file, directory or link", path);
-	part = add_part(form, name, "application/octet-stream");
-	if (curl_mime_filedata(part, path) != CURLE_OK)
-		return cannot_read(path, err);
-	/* curl_mime_filedata() has replaced the name. */
-	curl_mime_filename(part, percent_encode(slice_str(name), mem));
+	if (file->kind == LOCAL_STREAM)
+		return read_stream(form, out, err);
+	if (file->kind == LOCAL_FILE)
+		return local_read(&form->reader, file, form->offset,
+				  left < SOURCE_PIECE_BYTES ? left : SOURCE_PIECE_BYTES, out, err);
+	buf_add(out, file->path, left);
 	return true;
 }
 
-static const char *last_part(const char *path, struct arena *mem)
+static bool next_piece(void *ctx, struct buf *out, struct err *err)
 {
-	struct slice rest = slice_str(path), name = { 0 };
-	char real[PATH_MAX];
+	struct upload_form *form = ctx;
 
-	while (rest.len > 0)
-		name = slice_cut(&rest, '/');
-	if ((name.len == 0 || slice_eq_str(name, ".") || slice_eq_str(name, "..")) &&
-	    realpath(path, real))
-		name = slice_str(strrchr(real, '/') + 1);
-	return name.len > 0 ? (const char *)arena_copy(mem, name).ptr : "root";
-}
+	while (form->file && out->len < SOURCE_PIECE_BYTES) {
+		size_t before;
 
-bool upload_form_is_stdin(const char *path)
-{
-	return !strcmp(path, "-") || !strcmp(path, "/dev/stdin");
-}
-
-const char *upload_form_name(const char *path, struct arena *mem)
-{
-	return upload_form_is_stdin(path) ? "stdin" : last_part(path, mem);
-}
-
-static bool is_cid(const char *path)
-{
-	const int cause = errno;
-	const bool is = cid_parse(cid_ref_split(slice_str(path)).cid, &(struct cid){ 0 }, NULL,
-				  &(struct err){ 0 });
-
-	errno = cause;
-	return is;
-}
-
-bool upload_form_add(struct upload_form *form, const char *path, const char *name, struct err *err)
-{
-	struct stat st;
-
-	if (!name)
-		name = upload_form_name(path, form->mem);
-	if (upload_form_is_stdin(path)) {
-		form->one_time |=
-			form->stdin_at < 0 || lseek(STDIN_FILENO, form->stdin_at, SEEK_SET) < 0;
-		add_stream(form, "stdin", STDIN_FILENO, name);
-		return true;
+		if (!form->has_head)
+			add_head(form, form->file, out);
+		form->has_head = true;
+		before = out->len;
+		if (form->file->kind == LOCAL_STREAM && before > 0) /* its read may block */
+			return true;
+		if (!add_content(form, out, err))
+			return false;
+		form->offset += out->len - before;
+		if (out->len > before)
+			continue;
+		buf_add_str(out, "\r\n");
+		form->file = form->file->next;
+		form->offset = 0;
+		form->has_head = false;
 	}
-	if (stat(path, &st) != 0)
-		return is_cid(path)
-			       ? err_set(err, ERR_INVALID,
-					 "%s is a CID, not a file; use `pinfold pin add` to pin it",
-					 path)
-			       : cannot_read(path, err);
-	if (S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size > 0))
-		return add_entry(form, path, name, &st, err);
-	/* Files in /proc have content although their size is 0. */
-	form->one_time |= !S_ISREG(st.st_mode);
-	add_stream(form, path, -1, name);
+	if (!form->file && !form->has_ended)
+		buf_printf(out, "--%s--\r\n", form->boundary);
+	form->has_ended = !form->file;
 	return true;
+}
+
+static void rewind_form(void *ctx)
+{
+	struct upload_form *form = ctx;
+
+	local_reader_close(&form->reader);
+	form->file = form->reader.files->first;
+	form->offset = 0;
+	form->has_head = form->has_ended = false;
+}
+
+static int64_t length_of(const struct upload_form *form, const struct upload_files *files)
+{
+	CLEANUP(buf_free) struct buf head = { 0 };
+	uint64_t length = strlen(form->boundary) + strlen("----\r\n");
+
+	for (const struct local_file *file = files->first; file; file = file->next) {
+		head.len = 0;
+		add_head(form, file, &head);
+		length += head.len + file->size + strlen("\r\n");
+	}
+	return (int64_t)length;
+}
+
+struct upload_source upload_form_source(struct upload_form *form, const struct upload_files *files)
+{
+	struct rand rand;
+
+	rand_init_system(&rand);
+	*form = (struct upload_form){ .boundary = hex_random(&rand, 16, files->mem),
+				      .reader.files = files,
+				      .file = files->first };
+	return (struct upload_source){
+		.content_type = arena_printf(files->mem, "multipart/form-data; boundary=%s",
+					     form->boundary),
+		.length = files->has_stream ? -1 : length_of(form, files),
+		.one_time = files->one_time,
+		.ctx = form,
+		.rewind = rewind_form,
+		.next = next_piece,
+	};
 }

@@ -2,8 +2,9 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/alloc.h"
 #include "base/clock.h"
-#include "base/rand.h"
+#include "base/counted.h"
 #include "base/text_input.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
@@ -11,42 +12,49 @@
 #include "cli/cmd/pin_replace.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
-#include "cli/progress.h"
 #include "cli/table.h"
+#include "cli/upload_delta.h"
 #include "cli/upload_form.h"
-#include "http_client/transport.h"
+#include "cli/upload_send.h"
+#include "kubo/import_build.h"
 #include "model/pin.h"
 #include "model/utf8.h"
 
-#define REPLY_MAX ((size_t)64 << 20)
 #define RULES_MAX ((size_t)1 << 20)
-#define STALL_S   600L
-
-static const struct http_retry_policy retry_policy = {
-	.backoff_us = { US_PER_S, 30 * US_PER_S, 2 },
-	.attempts = 6,
-	.retry_after_max_us = 5 * US_PER_MIN,
-};
 
 struct adding {
 	struct client *client;
 	struct invocation *in;
-	json_t *options;      /* of the pins, as a PinCreate */
+	const char *query;    /* that all uploads share */
 	const char *replaced; /* a pin id, or NULL */
+	bool builds;          /* the client can build the DAG, with `build` */
+	struct build_options build;
+	off_t stdin_at;
+	size_t together; /* paths of one request */
+	struct upload_session session;
+
+	pthread_mutex_t listing; /* of the next three */
+	size_t n_started;
 	struct ignore_rules *ignore;
 	size_t n_file_rules; /* the rest are those of --ignore */
-	json_t *pins;        /* that were made */
+
+	/* For the first upload in the order. */
+	json_t *pins; /* that were made */
+	enum exit_code code;
+	bool needs_split;
 };
 
-/* One request. */
+/* One request.  Its client has the arena. */
 struct upload {
 	const char *const *paths;
 	size_t n;
 	const char **names; /* for the pins of each path; NULL: none */
-	const char *target; /* with its query */
+	const char *query;
+	struct upload_files files;
 	struct upload_form form;
-	struct http_attempt attempt;
-	struct buf reply;
+	struct upload_send send;
+	const char *local_cid; /* of --only-hash, if nothing was sent */
+	uint64_t sent_files;
 };
 
 /* ---- the request ---- */
@@ -112,16 +120,16 @@ static const char *default_name(const char *path, struct arena *mem)
 /* Unless they have a name, pins are named after their path. */
 static void add_names(const struct adding *a, struct upload *u, struct buf *query)
 {
-	struct arena *mem = a->in->mem;
+	struct arena *mem = u->files.mem;
 	const char *name;
 
 	if (is_given(a->in, "name") || a->replaced || is_given(a->in, "only-hash"))
 		return;
 	if (u->n == 1 && (name = default_name(u->paths[0], mem)))
-		add_param(a->client, query, "name", name);
+		add_param(u->send.client, query, "name", name);
 	if (u->n == 1 || !is_given(a->in, "car"))
 		return;
-	add_param(a->client, query, "name-roots", "true");
+	add_param(u->send.client, query, "name-roots", "true");
 	u->names = arena_new_array(mem, const char *, u->n);
 	for (size_t i = 0; i < u->n; i++) {
 		name = default_name(u->paths[i], mem);
@@ -129,14 +137,13 @@ static void add_names(const struct adding *a, struct upload *u, struct buf *quer
 	}
 }
 
-static void set_target(const struct adding *a, struct upload *u)
+static const char *shared_query(const struct adding *a, json_t *options)
 {
 	static const char *const passed_on[] = { "cid-version", "chunker", "hash", "profile",
 						 "root" };
 	static const struct {
 		const char *option, *param, *value;
 	} flags[] = {
-		{ "wrap", "wrap-with-directory", "true" },
 		{ "only-hash", "only-hash", "true" },
 		{ "raw-leaves", "raw-leaves", "true" },
 		{ "no-raw-leaves", "raw-leaves", "false" },
@@ -144,7 +151,6 @@ static void set_target(const struct adding *a, struct upload *u)
 	CLEANUP(buf_free) struct buf query = { 0 };
 	const struct invocation *in = a->in;
 
-	buf_printf(&query, "/v1/add?format=%s", is_given(in, "car") ? "car" : "unixfs");
 	for (size_t i = 0; i < ARRAY_LEN(flags); i++) {
 		if (is_given(in, flags[i].option))
 			add_param(a->client, &query, flags[i].param, flags[i].value);
@@ -157,50 +163,23 @@ static void set_target(const struct adding *a, struct upload *u)
 		add_param(a->client, &query, "replace", a->replaced);
 		add_param(a->client, &query, "inherit", "true");
 	}
-	add_pin_params(a->client, a->options, &query);
-	add_names(a, u, &query);
-	u->target = (const char *)arena_copy(in->mem, buf_slice(&query)).ptr;
+	add_pin_params(a->client, options, &query);
+	return (const char *)arena_copy(in->mem, buf_slice(&query)).ptr;
 }
 
-/* ---- sending ---- */
-
-static size_t take_reply(char *bytes, size_t size, size_t n, void *ctx)
+/* An earlier server has no such route.  Any other refusal is repeated for the upload itself. */
+static bool ask_for_settings(struct adding *a)
 {
-	struct buf *out = ctx;
+	CLEANUP(json) json_t *reply = NULL;
 
-	buf_add(out, bytes, size * n);
-	return out->len > REPLY_MAX ? 0 : size * n;
+	if (!is_given(a->in, "car") && (a->replaced || is_given(a->in, "only-hash")))
+		reply = client_try_get(a->client,
+				       arena_printf(a->in->mem, "/v1/add/settings?format=unixfs%s",
+						    a->query));
+	return import_build_options(json_object_get(reply, "import"), "", &a->build);
 }
 
-static int show_progress(void *ctx, curl_off_t down_total UNUSED, curl_off_t down UNUSED,
-			 curl_off_t total, curl_off_t sent)
-{
-	progress_show_bytes(ctx, (uint64_t)sent, (uint64_t)total);
-	return 0;
-}
-
-static void send_form(struct client *client, struct upload *u)
-{
-	struct curl_slist *headers =
-		client_prepare(client, "POST", u->target, "application/json", NULL);
-	struct progress progress;
-
-	u->reply.len = 0;
-	progress_start(&progress);
-	curl_easy_setopt(client->curl, CURLOPT_MIMEPOST, u->form.mime);
-	curl_easy_setopt(client->curl, CURLOPT_TIMEOUT_MS, 0L);
-	curl_easy_setopt(client->curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-	curl_easy_setopt(client->curl, CURLOPT_LOW_SPEED_TIME, STALL_S);
-	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
-	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &u->reply);
-	curl_easy_setopt(client->curl, CURLOPT_NOPROGRESS, 0L);
-	curl_easy_setopt(client->curl, CURLOPT_XFERINFOFUNCTION, show_progress);
-	curl_easy_setopt(client->curl, CURLOPT_XFERINFODATA, &progress);
-	u->attempt = transport_perform(client->curl);
-	progress_clear(&progress);
-	curl_easy_setopt(client->curl, CURLOPT_HTTPHEADER, NULL);
-	curl_slist_free_all(headers);
-}
+/* ---- one upload ---- */
 
 static void note_skips(const struct upload_skips *skips, const char *kind, const char *remedy,
 		       struct arena *mem)
@@ -211,77 +190,132 @@ static void note_skips(const struct upload_skips *skips, const char *kind, const
 			text_cleaned(skips->first, mem), remedy);
 }
 
-/* Reads the paths anew and sends them.  Fails only if they cannot be read. */
-static void note_unused_rules(const struct adding *a)
+static void note_unused_rules(const struct adding *a, struct arena *mem)
 {
 	for (size_t i = a->n_file_rules; i < a->ignore->n; i++)
 		if (ignore_rules_unused(a->ignore, i))
 			fprintf(stderr,
 				"note: --ignore %s matched nothing. Patterns apply to the paths "
 				"inside a directory.\n",
-				text_cleaned(ignore_rules_unused(a->ignore, i), a->in->mem));
+				text_cleaned(ignore_rules_unused(a->ignore, i), mem));
 }
 
-static bool attempt(const struct adding *a, struct upload *u, off_t stdin_at, struct err *err)
+static bool list_files(const struct adding *a, struct upload *u, struct err *err)
 {
-	bool ok = true;
+	CLEANUP(buf_free) struct buf query = { 0 };
 
-	curl_mime_free(u->form.mime);
-	u->form = (struct upload_form){
-		curl_mime_init(a->client->curl), a->in->mem, is_given(a->in, "recursive"),
-		is_given(a->in, "hidden"),       a->ignore,  stdin_at
-	};
-	for (size_t i = 0; i < u->n && ok; i++)
-		ok = upload_form_add(&u->form, u->paths[i], u->names ? u->names[i] : NULL, err);
-	if (!ok)
-		return false;
+	u->files = (struct upload_files){ .mem = u->send.client->in->mem,
+					  .recursive = is_given(a->in, "recursive"),
+					  .hidden = is_given(a->in, "hidden"),
+					  .ignore = a->ignore,
+					  .stdin_at = a->stdin_at };
+	buf_add_str(&query, a->query);
+	add_names(a, u, &query);
+	u->query = (const char *)arena_copy(u->files.mem, buf_slice(&query)).ptr;
+	for (size_t i = 0; i < u->n; i++)
+		if (!upload_files_add(&u->files, u->paths[i], u->names ? u->names[i] : NULL, err))
+			return false;
 	if (u->paths + u->n == a->in->args + a->in->n_args) /* before the last form is sent */
-		note_unused_rules(a);
-	send_form(a->client, u);
-	*err = u->form.read_error;
-	return err->code == ERR_NONE;
-}
-
-/* An upload has no idempotency key, so only a failure that made no pin is retried (rule R6). */
-static bool wait_to_retry(const struct adding *a, const struct upload *u, unsigned made)
-{
-	CLEANUP(json)
-	json_t *problem = json_loadb((const char *)u->reply.ptr, u->reply.len, 0, NULL);
-	const struct http_attempt last = u->attempt;
-	struct arena *mem = a->in->mem;
-	struct rand rand;
-	int64_t wait_us;
-
-	if (u->form.one_time || (last.status != 503 && last.status != 429 &&
-				 (last.status != 0 || last.code != CURLE_SEND_ERROR)))
-		return false;
-	if (strcmp(member(mem, problem, "code", ""), "no_node") == 0)
-		return false;
-	rand_init_system(&rand);
-	wait_us = http_retry_next_us(&retry_policy, last, made, INT64_MAX, rand_u64(&rand));
-	if (wait_us == HTTP_RETRY_NEVER)
-		return false;
-	fprintf(stderr, "%s: %s. Retrying in %.1f s.\n", text_cleaned(u->paths[0], mem),
-		text_cleaned(member(mem, problem, "detail", "the server is unavailable"), mem),
-		(double)wait_us / US_PER_S);
-	usleep((useconds_t)wait_us);
+		note_unused_rules(a, u->files.mem);
 	return true;
 }
 
-static enum exit_code take_result(const struct adding *a, const struct upload *u)
+static struct local_dag local_dag_of(struct adding *a, const struct upload *u)
 {
-	enum exit_code code = client_outcome(a->client, u->attempt.code, buf_slice(&u->reply));
-	CLEANUP(json) json_t *pin = json_loadb((const char *)u->reply.ptr, u->reply.len, 0, NULL);
-	struct arena *mem = a->in->mem;
+	return (struct local_dag){ .files = &u->files,
+				   .options = a->build,
+				   .wrap = is_given(a->in, "wrap"),
+				   .keeps_blocks = a->replaced != NULL,
+				   .shows_progress = upload_order_is_first(&a->session.order,
+									   u->send.number) };
+}
 
-	if (code)
-		return code;
-	if (!pin) {
-		fprintf(stderr, "pinfold: the reply of %s is not JSON\n", a->client->base);
-		return EXIT_FAILED;
+static bool hash_locally(struct adding *a, struct upload *u, struct err *err)
+{
+	struct local_dag dag = local_dag_of(a, u);
+	char text[CID_TEXT_MAX];
+
+	if (!local_dag_build(&dag, err))
+		return false;
+	cid_text(&dag.root, 0, text);
+	u->local_cid = arena_printf(u->files.mem, "%s", text);
+	return true;
+}
+
+/* False if everything must be sent. */
+static bool send_new_blocks(struct adding *a, struct upload *u)
+{
+	const char *target =
+		arena_printf(u->files.mem, "/v1/add?format=car&delta=true%s", u->query);
+	const struct upload_attempt *last = &u->send.last;
+	struct local_dag dag = local_dag_of(a, u);
+	struct upload_source body;
+	struct upload_delta delta;
+	struct err ignored; /* the whole upload meets it again */
+	bool ok = local_dag_build(&dag, &ignored) &&
+		  upload_delta_find(&delta, &dag, u->send.client, a->replaced);
+
+	if (ok) {
+		body = upload_delta_source(&delta);
+		u->sent_files = delta.new_files;
+		ok = upload_send(&u->send, target, &body, &ignored);
 	}
-	note_skips(&u->form.hidden_skips, "hidden", " Use --hidden to include them.", mem);
-	note_skips(&u->form.ignored_skips, "ignored", "", mem);
+	map_free(&dag.blocks);
+	if (!ok ||
+	    last->http.status == 400) /* a file has changed, or an earlier server has answered */
+		return false;
+	if (strcmp(last->code, "conflict") != 0)
+		return true;
+	(void)fputs("note: The nodes lack a part of the previous version, so everything is sent.\n",
+		    stderr);
+	return false;
+}
+
+/* Fails only if the files cannot be read. */
+static bool transfer(struct adding *a, struct upload *u, struct err *err)
+{
+	const char *target =
+		arena_printf(u->files.mem, "/v1/add?format=%s%s%s",
+			     is_given(a->in, "car") ? "car" : "unixfs",
+			     is_given(a->in, "wrap") ? "&wrap-with-directory=true" : "", u->query);
+	struct upload_source body;
+
+	if (a->builds && !a->replaced)
+		return hash_locally(a, u, err);
+	if (a->builds && !u->files.has_stream && send_new_blocks(a, u))
+		return true;
+	body = upload_form_source(&u->form, &u->files);
+	u->sent_files = u->files.n_files;
+	return upload_send(&u->send, target, &body, err);
+}
+
+/* The server may have closed the connection before its 408 could be read. */
+static bool explain_silence(const struct upload *u)
+{
+	const long status = u->send.last.http.status;
+
+	if (!u->form.silent_input || u->form.silence_us < US_PER_S / 2)
+		return false;
+	if (status != 408 && (status != 0 || u->send.history.may_be_pinned))
+		return false;
+	(void)fprintf(stderr,
+		      "pinfold: %s was silent for %.0f s, and the server has ended the upload. "
+		      "Raise its http.body_timeout, or write the input to a file first.\n",
+		      text_cleaned(u->form.silent_input, u->files.mem),
+		      (double)u->form.silence_us / US_PER_S);
+	return status == 408;
+}
+
+static void print_result(const struct adding *a, const struct upload *u, json_t *pin)
+{
+	struct arena *mem = u->files.mem;
+
+	note_skips(&u->files.hidden_skips, "hidden", " Use --hidden to include them.", mem);
+	note_skips(&u->files.ignored_skips, "ignored", "", mem);
+	if (a->replaced)
+		(void)fprintf(stderr, "Sent %" PRIu64 " of %s (%s).\n", u->sent_files,
+			      counted(u->files.n_files, "file|files").text,
+			      size_text((double)u->send.sent, mem));
 	if (!is_given(a->in, "only-hash")) {
 		json_array_append(a->pins, pin);
 		json_array_extend(a->pins, json_object_get(pin, "other_roots"));
@@ -294,52 +328,126 @@ static enum exit_code take_result(const struct adding *a, const struct upload *u
 		printf("%s %s\n", text_cleaned(member(mem, pin, "cid", "?"), mem),
 		       text_cleaned(u->paths[0], mem));
 	}
+}
+
+static bool may_be_split(const struct adding *a, const struct upload *u)
+{
+	if (u->n == 1 || !is_given(a->in, "car"))
+		return false;
+	return !is_given(a->in, "root") && !a->replaced && !u->files.one_time;
+}
+
+static enum exit_code take_result(struct adding *a, const struct upload *u)
+{
+	CLEANUP(json) json_t *pin = NULL;
+	enum exit_code code = EXIT_DONE;
+
+	a->needs_split = u->send.last.http.status == 413 && may_be_split(a, u);
+	if (a->needs_split)
+		return EXIT_DONE;
+	if (!u->local_cid)
+		code = explain_silence(u) ? EXIT_FAILED : upload_send_outcome(&u->send);
+	if (code)
+		return code;
+	pin = u->local_cid
+		      ? json_pack("{ss}", "cid", u->local_cid)
+		      : json_loadb((const char *)u->send.reply.ptr, u->send.reply.len, 0, NULL);
+	if (!pin) {
+		fprintf(stderr, "pinfold: the reply of %s is not JSON\n", a->client->base);
+		return EXIT_FAILED;
+	}
+	print_result(a, u, pin);
 	return EXIT_DONE;
 }
 
-static enum exit_code upload_each(const struct adding *a, size_t together);
+/* ---- all uploads ---- */
 
-/* Uploads `n` paths in one request. */
-static enum exit_code upload(const struct adding *a, const char *const *paths, size_t n)
+static uint64_t weight_of(const struct upload *u)
 {
-	const off_t stdin_at = lseek(STDIN_FILENO, 0, SEEK_CUR);
-	struct upload u = { paths, n };
-	enum exit_code code = EXIT_FAILED;
-	bool ok, too_large;
-	unsigned made = 0;
-	struct err err;
-
-	set_target(a, &u);
-	do
-		ok = attempt(a, &u, stdin_at, &err);
-	while (ok && wait_to_retry(a, &u, ++made));
-	too_large = ok && u.attempt.status == 413 && n > 1 && is_given(a->in, "car") &&
-		    !is_given(a->in, "root") && !a->replaced && !u.form.one_time;
-	if (!ok)
-		fprintf(stderr, "pinfold: %s\n", text_cleaned(err.text, a->in->mem));
-	else if (!too_large)
-		code = take_result(a, &u);
-	curl_easy_reset(a->client->curl);
-	curl_mime_free(u.form.mime);
-	buf_free(&u.reply);
-	if (!too_large)
-		return code;
-	fputs("note: Together the CARs exceed upload.max_size, so each is uploaded by itself.\n",
-	      stderr);
-	lseek(STDIN_FILENO, stdin_at, SEEK_SET);
-	return upload_each(a, 1);
+	return u->files.has_stream ? UPLOAD_BYTES_AT_ONCE + 1 : u->files.bytes;
 }
 
-static enum exit_code upload_each(const struct adding *a, size_t together)
+/* Takes the next paths and waits until they may start.  False if none is left.  It sets *err if they cannot be read. */
+static bool start_next(struct adding *a, struct upload *u, struct err *err)
 {
-	enum exit_code code = EXIT_DONE;
+	bool has_more;
 
-	for (size_t i = 0; i < a->in->n_args && code != EXIT_UNREACHABLE; i += together) {
-		enum exit_code one = upload(a, a->in->args + i, together);
-
-		code = one ? one : code;
+	pthread_mutex_lock(&a->listing);
+	has_more = a->n_started * a->together < a->in->n_args && !a->session.is_stopped;
+	if (has_more) {
+		u->send.number = a->n_started++;
+		u->paths = a->in->args + u->send.number * a->together;
+		u->send.label = upload_files_is_stdin(u->paths[0]) ? "stdin" : u->paths[0];
+		(void)list_files(a, u, err);
+		upload_order_start(&a->session.order, u->send.number, weight_of(u));
 	}
-	return code;
+	pthread_mutex_unlock(&a->listing);
+	return has_more;
+}
+
+static bool upload_next(struct adding *a, struct client *client)
+{
+	struct upload u = { .n = a->together,
+			    .send = { .client = client, .session = &a->session } };
+	enum exit_code code = EXIT_FAILED;
+	struct err err = { 0 };
+	bool ok;
+
+	if (!start_next(a, &u, &err))
+		return false;
+	ok = err.code == ERR_NONE && (a->session.is_stopped || transfer(a, &u, &err));
+	upload_order_await(&a->session.order, u.send.number);
+	if (ok)
+		code = take_result(a, &u);
+	else
+		fprintf(stderr, "pinfold: %s\n", text_cleaned(err.text, client->in->mem));
+	if (code && !a->session.is_stopped)
+		a->code = code;
+	a->session.is_stopped = a->code == EXIT_UNREACHABLE;
+	upload_order_end(&a->session.order, weight_of(&u));
+	buf_free(&u.send.reply);
+	return true;
+}
+
+/* Each thread has a connection and an arena of its own. */
+static void *upload_some(void *adding)
+{
+	struct adding *a = adding;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(client_close) struct client client = *a->client;
+	struct invocation in = *a->in;
+
+	in.mem = mem;
+	client.in = &in;
+	client.resume = NULL;
+	client.curl = curl_easy_init();
+	if (!client.curl)
+		alloc_failed(sizeof(client));
+	while (upload_next(a, &client))
+		arena_reset(mem);
+	return NULL;
+}
+
+static enum exit_code upload_each(struct adding *a, size_t together)
+{
+	pthread_t threads[UPLOADS_AT_ONCE - 1];
+	size_t n = 0;
+
+	a->together = together;
+	a->n_started = 0;
+	a->needs_split = false;
+	a->session.order = (struct upload_order)UPLOAD_ORDER_INIT;
+	while (n < ARRAY_LEN(threads) && n + 1 < a->in->n_args / together &&
+	       pthread_create(&threads[n], NULL, upload_some, a) == 0)
+		n++;
+	upload_some(a);
+	while (n > 0)
+		pthread_join(threads[--n], NULL);
+	if (!a->needs_split)
+		return a->code;
+	fputs("note: Together the CARs exceed upload.max_size, so each is uploaded by itself.\n",
+	      stderr);
+	return upload_each(a, 1);
 }
 
 /* ---- the command ---- */
@@ -350,10 +458,10 @@ static enum exit_code check_paths(const struct invocation *in)
 	size_t n_stdin = 0;
 
 	for (size_t i = 0; i < in->n_args; i++) {
-		const char *path = in->args[i], *name = upload_form_name(path, in->mem);
+		const char *path = in->args[i], *name = upload_files_name(path, in->mem);
 		const char *earlier = json_string_value(json_object_get(path_of_name, name));
 
-		n_stdin += upload_form_is_stdin(path);
+		n_stdin += upload_files_is_stdin(path);
 		if (n_stdin > 1)
 			return usage_error(in, "stdin can be uploaded only once");
 		if (earlier && is_given(in, "wrap"))
@@ -428,7 +536,11 @@ enum exit_code cmd_add(struct invocation *in)
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *options = json_object();
 	CLEANUP(json) json_t *made = json_array();
-	struct adding a = { &client, in, options, .ignore = &(struct ignore_rules){ 0 },
+	struct adding a = { .client = &client,
+			    .in = in,
+			    .stdin_at = lseek(STDIN_FILENO, 0, SEEK_CUR),
+			    .listing = PTHREAD_MUTEX_INITIALIZER,
+			    .ignore = &(struct ignore_rules){ 0 },
 			    .pins = made };
 	size_t together = is_given(in, "wrap") || is_given(in, "car") ? in->n_args : 1;
 	enum exit_code code = check_options(in, together);
@@ -448,6 +560,8 @@ enum exit_code cmd_add(struct invocation *in)
 		return code;
 	const bool is_new = owner_is_new(&client, client.owner);
 
+	a.query = shared_query(&a, options);
+	a.builds = ask_for_settings(&a);
 	code = upload_each(&a, together);
 	if (is_new)
 		say_new_owner(&client, client.owner);

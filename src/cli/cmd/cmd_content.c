@@ -7,6 +7,7 @@
 #include "cli/cmd/pin_unfinished.h"
 #include "cli/commands.h"
 #include "cli/fetch_tree.h"
+#include "cli/save_car.h"
 #include "cli/table.h"
 
 struct source {
@@ -54,12 +55,22 @@ static const char *source_name(const struct source *s, struct arena *mem)
 			    : member(mem, s->stat, "cid", "download");
 }
 
-static enum exit_code write_out(struct source *s, bool car)
+static enum exit_code write_out(struct source *s)
 {
 	return receive_to_fd(&(struct receiver){ &s->client },
-			     content_route(&s->client, s->id,
-					   car ? "content?format=car" : "content", s->path),
-			     !car, STDOUT_FILENO, "to stdout");
+			     content_route(&s->client, s->id, "content", s->path), STDOUT_FILENO,
+			     "to stdout");
+}
+
+static enum exit_code get_car(struct saving *saving, const struct source *s, const char *dest)
+{
+	struct cid root;
+	struct err err;
+
+	if (cid_parse(slice_str(member(s->client.in->mem, s->stat, "cid", "")), &root, NULL, &err))
+		return save_car(saving, s->path, &root, dest);
+	(void)fprintf(stderr, "pinfold: bad reply from %s: %s\n", s->client.base, err.text);
+	return EXIT_FAILED;
 }
 
 enum exit_code cmd_cat(struct invocation *in)
@@ -67,7 +78,7 @@ enum exit_code cmd_cat(struct invocation *in)
 	CLEANUP(source) struct source s = { 0 };
 	enum exit_code code = source_find(in, &s);
 
-	return code ? code : write_out(&s, false);
+	return code ? code : write_out(&s);
 }
 
 static void report_saved(struct saving *saving, const char *dest)
@@ -109,7 +120,8 @@ static enum exit_code save(struct saving *saving, const struct source *s, const 
 		*saved = result == FETCH_SAVED;
 		return code;
 	}
-	code = save_tree(saving, s->path, type, dest);
+	code = strcmp(type, "car") == 0 ? get_car(saving, s, dest)
+					: save_tree(saving, s->path, type, dest);
 	*saved = code == EXIT_DONE;
 	return code;
 }
@@ -127,7 +139,7 @@ enum exit_code cmd_get(struct invocation *in)
 	if (code)
 		return code;
 	if (dest && !strcmp(dest, "-"))
-		return write_out(&s, car);
+		return car ? get_car(&saving, &s, NULL) : write_out(&s);
 	if (!dest)
 		dest = arena_printf(in->mem, "%s%s", source_name(&s, in->mem), car ? ".car" : "");
 	type = car ? "car" : member(in->mem, s.stat, "type", "");

@@ -219,7 +219,20 @@ static size_t count_held(const json_t *pin, size_t *last)
 	return n;
 }
 
-/* False if there is nothing to check: a second copy was fetched by its hashes, or the usual wait has
+/* Times in this form sort as texts do. */
+static bool is_checked_since_creation(const json_t *pin, size_t i)
+{
+	const json_t *scrub =
+		json_object_get(json_array_get(json_object_get(pin, "copies"), i), "scrub");
+	const char *checked = json_string_value(json_object_get(scrub, "time"));
+	const char *created = json_string_value(json_object_get(pin, "created"));
+
+	if (!checked || !created)
+		return false;
+	return member_is(scrub, "result", "intact") && strcmp(checked, created) >= 0;
+}
+
+/* False if there is nothing to check: the copies were read before they counted, or the usual wait has
  * a failure or a timeout to report. */
 static bool await_only_copy(struct client *client, const char *path, int64_t until_us)
 {
@@ -228,7 +241,7 @@ static bool await_only_copy(struct client *client, const char *path, int64_t unt
 		size_t last;
 
 		if (count_held(pin, &last) > 0)
-			return count_held(pin, &last) == 1;
+			return count_held(pin, &last) == 1 && !is_checked_since_creation(pin, last);
 		if (!member_is(pin, "status", "queued") && !member_is(pin, "status", "pinning"))
 			return false;
 		pause_poll(polls);

@@ -9,17 +9,15 @@ enum exit_code pin_replace_find(struct client *client, const char *what, const c
 	CLEANUP(json) json_t *found = json_array();
 	struct arena *mem = client->in->mem;
 	enum exit_code code;
-	json_t *pin = NULL;
 	struct err ignored;
 	struct ulid ulid;
 
+	/* The upload checks an id, and needs no right to read for that. */
 	if (ulid_parse(slice_str(what), &ulid, &ignored)) {
-		code = client_call(client, "GET", arena_printf(mem, "/v1/pins/%s", what), NULL,
-				   &pin);
-		json_array_append_new(found, pin);
-	} else {
-		code = pin_ref_list_named(client, what, found);
+		*id = what;
+		return EXIT_DONE;
 	}
+	code = pin_ref_list_named(client, what, found);
 	if (code)
 		return code;
 	if (json_array_size(found) != 1) {
