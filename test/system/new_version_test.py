@@ -1,0 +1,206 @@
+"""`pinfold add --replace` sends only what is new, and transfers outlast a broken connection (rule R21).
+
+usage: new_version_test.py NewVersion|Limits|Transfers|OldServer
+"""
+
+import json
+import os
+import subprocess
+import threading
+import time
+from unittest import mock
+
+import servers
+from scrub_test import block_file
+from servers import cid_of
+from upload_inputs_test import Block, car
+from uploads import FILE, FORM, MIB, Uploading, Wire, form
+
+CAR = {"Content-Type": "application/vnd.ipld.car"}
+
+
+class Site(Uploading):
+    def site(self):
+        for n in range(20):
+            self.write(f"site/{n % 4}/{n}", os.urandom(50_000))
+        self.large = self.write("site/large", os.urandom(2 * MIB))
+        (self.large.parent / "link").symlink_to("large")
+        return self.large.parent
+
+
+class NewVersion(Site):
+    count = 3
+
+    def test_only_new_blocks_are_sent_to_the_nodes_of_the_old_version(self):
+        wire, site = Wire(self.serve().port), self.site()
+        holders = self.holders(self.add("-r", site, "--name", "site", "--replicas", 2, "--wait"))
+        self.write("site/1/1", b"changed")
+        self.write("site/large", self.large.read_bytes() + b"appended")
+        (site / "2").rename(site / "moved")
+        new = self.add("-r", site, "--replace", "site", "--wait", **self.through(wire))
+        self.assertEqual((new["cid"], new["name"], self.holders(new)), (self.kubo_cid("-r", site), "site", holders))
+        self.assertRegex(new["notes"], r"Sent 2 of 22 files \(1\.\d+ ")
+        self.assertLess(wire.passed["up"], 30_000)
+        self.assertIn("Sent 0 of 22 files", self.add("-r", site, "--replace", "site")["notes"])
+
+    def test_only_hash_sends_no_content(self):
+        wire, site = Wire(self.serve().port), self.site()
+        for args in (["-r", site], ["-w", "--cid-version=1", self.large, self.write("empty", b"")]):
+            self.assertEqual(self.add("-n", *args, **self.through(wire))["cid"], self.kubo_cid(*args))
+        piped = self.add("-n", "-", stdin="x" * MIB, **self.through(wire))
+        self.assertEqual(piped["cid"], self.kubo_cid(self.write("x", b"x" * MIB)))
+        self.assertLess(wire.passed["up"], 2000)
+
+
+class Limits(Site):
+    count = 1
+
+    def test_a_sharded_directory(self):
+        wire = Wire(self.serve().port)
+        files = [self.write(f"wide/{n:0250}", os.urandom(2000)) for n in range(1000)]
+        old = self.add("-r", files[0].parent, "--wait")
+        files[7].write_bytes(b"changed")
+        new = self.add("-r", files[0].parent, "--replace", old["id"], **self.through(wire))
+        self.assertEqual(new["cid"], self.kubo_cid("-r", files[0].parent))
+        self.assertIn("Sent 1 of", new["notes"])
+        self.assertLess(wire.passed.total(), 100_000)
+
+    def test_everything_is_sent_if_the_node_has_lost_a_block(self):
+        self.serve()
+        flags = ("-r", self.site(), "--cid-version", 1)
+        old = self.add(*flags, "--wait")
+        block_file(self.nodes[0], cid_of(self.large.read_bytes()[:MIB // 4])).unlink()
+        self.nodes[0].restart()  # it remembers which blocks it has
+        self.await_nodes()
+        self.write("site/new", b"new")
+        new = self.add(*flags, "--replace", old["id"], "--wait")
+        self.assertRegex(new["notes"], "everything is sent.\nSent 23 of 23")
+        self.assert_whole(self.nodes[0], new["cid"] + "/large", self.large.read_bytes())
+
+    def test_an_incomplete_version_leaves_the_old_pin(self):
+        p, root = self.serve(), Block(Block())
+        old = self.add(self.write("f", os.urandom(99)), "--wait")
+        for key, status in ((p.key, 409), (p.owner_key("other"), 404)):
+            reply = p.ask("POST", "/v1/add", raw=car([root], root), headers=CAR, key=key, replace=old["id"],
+                          delta="true")
+            self.assertEqual(reply.status, status)
+        self.assertEqual(([pin["id"] for pin in self.pins()], self.nodes[0].pinned(root.text)), ([old["id"]], None))
+
+    def test_quota_and_deny_list_see_the_whole_dag(self):
+        p, site = self.serve(), self.site()
+        old = self.add("-r", site, "--wait")
+        self.write("site/new", os.urandom(MIB))
+        p.ask("PATCH", "/v1/owners/admin", {"max_bytes": 7 * MIB // 2})
+        self.assertIn("quota", self.add("-r", site, "--replace", old["id"], code=1)["notes"])
+        p.ask("PATCH", "/v1/owners/admin", {"max_bytes": 100 * MIB})
+        p.cli("deny", "add", self.kubo_cid(site / "3/3"))
+        self.assertIn("deny list", self.add("-r", site, "--replace", old["id"], code=1)["notes"])
+        self.assertEqual([pin["id"] for pin in self.pins()], [old["id"]])
+
+    def test_everything_is_sent_from_a_pipe_and_without_the_right_to_read(self):
+        p, path = self.serve(), self.write("f", b"x" * MIB)
+        key = p.owner_key("blind")
+        pin = self.add(path, "--wait", PINFOLD_KEY=key)
+        pin = self.add("-", "--replace", pin["id"], "--wait", stdin="x" * MIB, PINFOLD_KEY=key)
+        self.assertIn("Sent 1 of 1 file (1", pin["notes"])
+        rule = {"id": "blind", "actions": ["pins:read"]}
+        p.cli("policy", "set", "-", "--owner", "blind", stdin=json.dumps({"rules": [rule]}))
+        self.assertEqual(p.ask("GET", f"/v1/pins/{pin['id']}", key=key).status, 403)
+        self.assertIn("Sent 1 of 1 file (1", self.add(path, "--replace", pin["id"], PINFOLD_KEY=key)["notes"])
+
+
+class Breaking(Uploading):
+    count = 1
+
+    def breaking_after(self, direction, size):
+        wire = Wire(self.p.port, lambda *_: wire.passed[direction] > size)
+        return wire
+
+    def losing_the_reply(self):
+        return Wire(self.p.port, lambda _, data: data.startswith(b"HTTP/1.1 202"))
+
+    def continue_a_car(self):
+        """The bytes that were received for a CAR of 6 MiB, of which an earlier run has left half."""
+        pin, out = self.add(self.write("f", os.urandom(6 * MIB)), "--wait"), self.dir / "out.car"
+        whole = self.nodes[0].rpc("dag/export", arg=pin["cid"]).body
+        limited = f"trap '' XFSZ; ulimit -f 3072; exec '{servers.PROGRAM}' get --car {pin['id']} -o '{out}'"
+        failed = subprocess.run(["bash", "-c", limited], env=self.p.env(), capture_output=True, text=True, check=False)
+        self.assertIn("Run the same command again", failed.stderr)
+        wire = self.breaking_after("down", MIB)
+        self.p.cli("get", "--car", pin["id"], "-o", out, **self.through(wire))
+        self.assertEqual((out.read_bytes() == whole, wire.breaks, list(self.dir.glob("*.part"))), (True, None, []))
+        return wire.passed["down"]
+
+
+class Transfers(Breaking):
+    def test_a_reset_during_the_body_is_retried(self):
+        self.serve()
+        pin = self.add(self.write("f", os.urandom(5 * MIB)), **self.through(self.breaking_after("up", 3 * MIB)))
+        self.assertIn("the connection broke", pin["notes"])
+        self.assertEqual(len(self.pins()), 1)
+
+    def test_a_lost_reply_makes_no_second_pin_even_at_the_quota(self):
+        self.serve().ask("PATCH", "/v1/owners/admin", {"max_pins": 1})
+        for flags in (["--name", "site"], ["--replace", "site"]):
+            pin = self.add(self.write("f", os.urandom(99)), *flags, **self.through(self.losing_the_reply()))
+            self.assertIn("the connection broke", pin["notes"])
+            self.assertEqual([listed["id"] for listed in self.pins()], [pin["id"]])
+
+    def test_a_key_is_for_one_upload(self):
+        p, roots = self.serve(), [Block(), Block()]
+
+        def post(body, kind):
+            return p.ask("POST", "/v1/add", raw=body, headers=kind | {"Idempotency-Key": "k"})
+
+        first, again = [post(car(roots, *roots), CAR) for _ in range(2)]
+        self.assertEqual((again.json["id"], again.headers["idempotency-replayed"]), (first.json["id"], "true"))
+        self.assertEqual((post(form([("f", FILE, b"other")]), FORM).status, len(self.pins())), (422, 2))
+
+    def test_paths_are_sent_at_once_and_reported_in_order(self):
+        together = threading.Barrier(12, timeout=servers.PATIENCE)
+        wire = Wire(self.serve().port, lambda _, data: data.startswith(b"POST /v1/add") and together.wait() < 0)
+        paths = [str(self.write(str(n), os.urandom(20_000 * (12 - n)))) for n in range(12)]
+        out = self.p.cli("add", "--json", *paths[:5], "nowhere", *paths[5:], code=1, **self.through(wire))
+        self.assertEqual([json.loads(line)["name"] for line in out.stdout.splitlines()], paths)
+
+    def test_many_paths_outlast_a_server_without_room(self):
+        self.serve(upload_max_per_owner="1", upload_max_queued="0")
+        self.p.cli("add", *[self.write(str(n), os.urandom(99)) for n in range(20)])
+        self.assertEqual(len(self.pins()), 20)
+
+    def test_a_silent_pipe_is_named(self):
+        p = self.serve(http_body_timeout="500ms")
+        with subprocess.Popen([servers.PROGRAM, "add", "-"], env=p.env(), stdin=subprocess.PIPE,
+                              stderr=subprocess.PIPE, text=True) as add:
+            add.stdin.write("x" * MIB)  # returns when the upload has begun
+            time.sleep(3)
+            self.assertRegex(add.communicate("end")[1], r"stdin was silent for \d+ s.*http\.body_timeout")
+
+    def test_a_car_continues(self):
+        self.serve()
+        self.assertLess(self.continue_a_car(), 5 * MIB)
+        refused = self.p.ask("GET", f"/v1/pins/{self.pins()[0]['id']}/content", format="car", after="1." + "0" * 64)
+        self.assertEqual(refused.status, 400)
+
+
+class OldServer(Breaking):
+    def setUp(self):
+        with mock.patch.object(servers, "PROGRAM", servers.released_program()):
+            self.serve()
+
+    def test_everything_is_sent(self):
+        path = self.write("f", os.urandom(30 * MIB))
+        self.assertIn("Sent 1 of 1 file (3", self.add(path, "--replace", self.add(path)["id"])["notes"])
+        self.assertEqual(self.add("-n", path)["cid"], self.kubo_cid(path))
+
+    def test_only_a_body_that_was_not_sent_whole_is_repeated(self):
+        self.add(self.write("f", os.urandom(60 * MIB)), **self.through(self.breaking_after("up", 30 * MIB)))
+        lost = self.add(self.write("f", b"small"), code=3, **self.through(self.losing_the_reply()))
+        self.assertEqual(("may have been pinned" in lost["notes"], len(self.pins())), (True, 2))
+
+    def test_a_car_continues(self):
+        self.assertGreater(self.continue_a_car(), 6 * MIB)
+
+
+if __name__ == "__main__":
+    servers.main()
