@@ -20,7 +20,7 @@ OWNERS = 100
 LATER, BOTH = ("planner", "reconciler", "worker", "ttl"), "cql"
 
 
-def report(bench, metric, value, unit, goal=None, most=False):
+def report(bench: str, metric: str, value: float, unit: str, goal: float | None = None, most: bool = False) -> None:
     """One figure; `most`: the goal is an upper bound."""
     met = None if goal is None else bool(value <= goal if most else value >= goal)
     print(json.dumps({"bench": bench, "metric": metric, "value": round(value, 2), "unit": unit,
@@ -47,7 +47,7 @@ def stop(process, how=signal.SIGTERM, wait=120):
         process.wait()
 
 
-def ticks_us(stat):
+def ticks_us(stat: str) -> float:
     """User and system time of a line of /proc/*/stat."""
     fields = stat[stat.rindex(")") + 2:].split()
     return (int(fields[11]) + int(fields[12])) * 1e6 / os.sysconf("SC_CLK_TCK")
