@@ -135,6 +135,9 @@ class SmallDisks(WithProvider):
         [holder] = [node for node in self.own if node.pinned(cid)]
         holder.rpc("pin/rm", arg=cid)
         holder.rpc("repo/gc")
+        # Bitswap can lose a request for a block that the same connection has just delivered.
+        holder.rpc("swarm/disconnect", arg=f"/p2p/{self.provider.id}")
+        self.assertEqual(holder.rpc("swarm/connect", arg=self.provider.swarm).status, 200)
         p.cli("peer", "verify", holder.id, "--wait")
         until(lambda: holder.pinned(cid), "it is repaired")
         p.cli("peer", "drain", holder.id, "--wait")

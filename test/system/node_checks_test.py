@@ -126,7 +126,7 @@ class Crossings(servers.Story):
         node = self.nodes[1]
         for server in (first, second):
             until(lambda server=server: set(failed(server, node)) == {"hash_on_read", "storage_max"}, "it is checked")
-        node.configure("Datastore.StorageMax", "1TB")
+        node.configure("Datastore.StorageMax", "11GB")
         second.cli("peer", "check", node.id, code=1)
         self.assertEqual(set(failed(first, node)), {"hash_on_read"})
         self.assertEqual({results(first, node)[name]["result"] for name in ("connect", "commands", "own_gc")}, {"ok"})
