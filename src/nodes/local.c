@@ -94,7 +94,7 @@ static bool is_node_at_fault(const struct local_call *call)
 	uint64_t question = 0;
 
 	for (int64_t waited_us = 0;
-	     waited_us < BLAME_WAIT_US && !link->base.nodes->cancelled && !link->base.cancelled;
+	     waited_us < BLAME_WAIT_US && !node_link_is_cancelled(&link->base);
 	     waited_us += BLAME_POLL_US) {
 		const enum node_blame blame =
 			worker_blame(link->worker, link->peer_no, call->test, &question);

@@ -45,3 +45,9 @@ struct node_call { /* nodes.c sets these */
 	bool has_body, done, failed;
 	char name[32]; /* of its command; empty for a request to the gateway */
 };
+
+/* Whether a back end is to stop waiting, because the next step of the link's calls will fail. */
+static inline bool node_link_is_cancelled(const struct node_link *link)
+{
+	return link->cancelled || link->nodes->cancelled;
+}

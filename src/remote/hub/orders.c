@@ -1,6 +1,7 @@
 #include "remote/hub/orders.h"
 
 #include "base/wakeup.h"
+#include "nodes/nodes_ops.h"
 #include "remote/hub/routing.h"
 
 #define ANSWER_US (20 * US_PER_S)   /* beyond the time that the worker may wait */
@@ -13,7 +14,7 @@ struct open_order {
 	struct wakeup answered;
 	struct buf answer; /* packed; under the hub's lock */
 	bool has_answer;
-	const atomic_bool *cancelled; /* may be NULL */
+	const struct node_link *node; /* may be NULL */
 };
 
 bool hub_take_answer(struct hub *hub, const PbAnswer *answer)
@@ -42,7 +43,7 @@ static void await_answer(struct hub *hub, struct open_order *open, int64_t until
 
 	while (!answered && now < until && !hub->closed &&
 	       fleet_lists_peer(hub->fleet, open->order->worker, open->order->peer)) {
-		if (open->cancelled && *open->cancelled)
+		if (open->node && node_link_is_cancelled(open->node))
 			return;
 		if (now >= repeat_at &&
 		    fleet_route_of_worker(hub->fleet, open->order->worker).takes_repeats) {
@@ -59,14 +60,14 @@ static void await_answer(struct hub *hub, struct open_order *open, int64_t until
 
 const PbAnswer *hub_ask(struct hub *hub, PbOrder *order, struct arena *mem)
 {
-	return hub_ask_unless(hub, order, NULL, mem);
+	return hub_ask_on(hub, order, NULL, mem);
 }
 
-const PbAnswer *hub_ask_unless(struct hub *hub, PbOrder *order, const atomic_bool *cancelled,
-			       struct arena *mem)
+const PbAnswer *hub_ask_on(struct hub *hub, PbOrder *order, const struct node_link *node,
+			   struct arena *mem)
 {
 	int64_t until = clock_mono_us(hub->options.clock) + order->wait_ms * US_PER_MS + ANSWER_US;
-	struct open_order open = { .order = order, .cancelled = cancelled };
+	struct open_order open = { .order = order, .node = node };
 	const PbAnswer *answer = NULL;
 	struct slice rest, bytes;
 

@@ -6,8 +6,7 @@
  */
 #pragma once
 
-#include <stdatomic.h>
-
+#include "nodes/nodes.h"
 #include "remote/hub/hub.h"
 
 /* An order for the worker that holds the peer. */
@@ -16,9 +15,9 @@ PbOrder hub_order_for(struct hub *hub, Pinfold__V1__Order__Kind kind, uint32_t p
 /* Sends an order and gives its answer in `mem`; NULL if the worker has left or does not answer. */
 const PbAnswer *hub_ask(struct hub *hub, PbOrder *order, struct arena *mem);
 
-/* The same, but it stops waiting once *cancelled is set. */
-const PbAnswer *hub_ask_unless(struct hub *hub, PbOrder *order, const atomic_bool *cancelled,
-			       struct arena *mem);
+/* The same, but it stops waiting once the calls of that link are cancelled. */
+const PbAnswer *hub_ask_on(struct hub *hub, PbOrder *order, const struct node_link *node,
+			   struct arena *mem);
 
 /* As worker_order_gc() and worker_order_verify(). */
 enum worker_gc hub_order_gc(struct hub *hub, uint32_t peer_no, bool force);

@@ -125,8 +125,8 @@ static bool step_call(struct node_call *base, struct kubo_step *step, struct err
 	call->flush_at = now + FLUSH_US;
 	mem = arena_new();
 	order = next_order(call, step);
-	answer = hub_ask_unless(hub, &order, &base->link->cancelled, mem);
-	if (!answer && hub->closed)
+	answer = hub_ask_on(hub, &order, base->link, mem);
+	if (!answer && (hub->closed || base->link->nodes->cancelled))
 		return err_set(err, ERR_UNAVAILABLE, "the server is stopping");
 	if (!answer)
 		return err_set(
