@@ -123,7 +123,7 @@ class EachCommand(Installation):
 
     def test_an_error_of_one_file_names_no_path(self):
         self.proxy.message = "rename /srv/ipfs/blocks/.temp/a /srv/ipfs/blocks/XY/b.data: permission denied"
-        self.proxy.broken, self.proxy.spares = ["add"], lambda request: b"timeout=5s" in request
+        self.proxy.broken, self.proxy.spares = ["dag/import"], lambda request: b"timeout=5s" in request
         refused = self.upload()
         self.assertEqual(refused.status, 503, refused.body)
         self.assertNotIn(b"/srv/ipfs", refused.body)
@@ -133,6 +133,7 @@ class EachCommand(Installation):
         """Each kind of upload works at the second attempt."""
         for upload in (
             self.upload,
+            lambda: self.upload(trickle="true"),  # Kubo builds this DAG
             lambda: self.upload(car_of(os.urandom(20)), format="car"),
             lambda: self.rpc("block/put?pin=true", os.urandom(20)),
             lambda: self.rpc("dag/put?pin=true", json.dumps(os.urandom(8).hex()).encode()),
