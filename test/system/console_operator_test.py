@@ -151,7 +151,7 @@ class Operator(ConsoleStory):
         self.submit("Add", Kubo_RPC_URL=small.url, Name="small-1")
         self.follow("Overview")
         self.needs_attention("1 node is full or nearly full", "small-1")
-        self.follow("small-1")
+        self.page.get_by_role("link", name="small-1", exact=True).first.click()  # its setup checks add more items
         self.click("Remove small-1")
         self.submit("Remove")
         self.see("No nodes match")
