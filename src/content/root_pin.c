@@ -202,12 +202,15 @@ bool root_pin_within(struct node_link *node, struct slice cid, uint64_t max_byte
 	for (int64_t stall_us = FIRST_STALL_US; stall_us < ROOT_PIN_IDLE_US; stall_us *= 8) {
 		if (!try_to_pin(&p, stall_us, err))
 			return false;
-		if (p.pinned)
+		if (p.pinned &&
+		    (p.blocks > 0 || max_bytes == UINT64_MAX)) /* an earlier pin is not walked */
 			return true;
 		if (!p.is_too_large && !root_check(node, cid, mem, &stat, err))
 			return false;
-		*missing = p.is_too_large ? "it links to blocks that were not sent" : stat.missing;
-		if (*missing)
+		*missing = p.is_too_large || stat.bytes > max_bytes
+				   ? "it links to blocks that were not sent"
+				   : stat.missing;
+		if (p.pinned || *missing)
 			return true;
 	}
 	return err_set(err, ERR_UNAVAILABLE, "Kubo has the uploaded content but does not pin it");

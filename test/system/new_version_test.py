@@ -12,9 +12,9 @@ from unittest import mock
 
 import servers
 from scrub_test import block_file
-from servers import cid_of
+from servers import cid_of, until
 from upload_inputs_test import Block, car
-from uploads import FILE, FORM, MIB, Uploading, Wire, form
+from uploads import FILE, FORM, MIB, OpenUpload, Uploading, Wire, form
 
 CAR = {"Content-Type": "application/vnd.ipld.car"}
 
@@ -74,8 +74,25 @@ class Limits(Site):
         self.await_nodes()
         self.write("site/new", b"new")
         new = self.add(*flags, "--replace", old["id"], "--wait")
-        self.assertRegex(new["notes"], "everything is sent.\nSent 23 of 23")
+        self.assertRegex(new["notes"], "Sending everything.*\nSent 23 of 23")
         self.assert_whole(self.nodes[0], new["cid"] + "/large", self.large.read_bytes())
+
+    def test_an_unchanged_version_is_checked_too(self):
+        self.serve()
+        data = os.urandom(MIB)
+        flags = (self.write("f", data), "--cid-version", 1, "--wait")
+        old = self.add(*flags)
+        block_file(self.nodes[0], cid_of(data[:MIB // 4])).unlink()
+        self.assertIn("Sent 1 of 1", self.add(*flags, "--replace", old["id"])["notes"])
+        self.assert_whole(self.nodes[0], old["cid"], data)
+
+    def test_a_delta_cannot_name_the_pin_of_another_owner(self):
+        p = self.serve()
+        key, large = p.owner_key("small"), self.add(self.write("large", os.urandom(MIB)))
+        own = self.add(self.write("own", os.urandom(99)), "--wait", PINFOLD_KEY=key)
+        reply = p.ask("POST", "/v1/add", raw=car([]), headers=CAR, key=key, replace=own["id"], delta="true",
+                      root=large["cid"])
+        self.assertEqual(reply.status, 409)
 
     def test_an_incomplete_version_leaves_the_old_pin(self):
         p, root = self.serve(), Block(Block())
@@ -145,6 +162,18 @@ class Transfers(Breaking):
             pin = self.add(self.write("f", os.urandom(99)), *flags, **self.through(self.losing_the_reply()))
             self.assertIn("the connection broke", pin["notes"])
             self.assertEqual([listed["id"] for listed in self.pins()], [pin["id"]])
+
+    def test_an_unknown_outcome_is_named_if_the_file_has_changed_since(self):
+        path = self.write("f", os.urandom(99))
+        wire = Wire(self.serve().port, lambda _, data: data.startswith(b"HTTP/1.1 202") and path.write_bytes(b"x"))
+        self.assertRegex(self.add(path, code=1, **self.through(wire))["notes"], "shrunk.*\n.*may have been pinned")
+
+    def test_a_slow_upload_keeps_its_call_to_the_node_alive(self):
+        seen = []
+        self.serve([Wire(self.nodes[0].port, lambda _, data: seen.append(b"\x04\x01\x55\x00\x00" in data))])
+        upload = OpenUpload(self.p)
+        until(lambda: upload.send(5) or any(seen), "the node gets an empty block before the first chunk is full")
+        self.assert_whole(self.nodes[0], upload.finish()["cid"], upload.data)
 
     def test_a_key_is_for_one_upload(self):
         p, roots = self.serve(), [Block(), Block()]
