@@ -4,6 +4,8 @@
 
 #include "base/alloc.h"
 #include "base/map.h"
+#include "dag/build_file.h"
+#include "interop/car_form.h"
 #include "kubo/import_build.h"
 #include "kubo/probes.h"
 
@@ -69,6 +71,65 @@ static void take_value(void *ctx, const json_t *object)
 	*value = json_incref(json_object_get(object, "Value"));
 }
 
+static void take_hash(void *cid, const json_t *object)
+{
+	const char *text = json_string_value(json_object_get(object, "Hash"));
+
+	if (text)
+		(void)cid_parse(slice_str(text), cid, NULL, &(struct err){ 0 });
+}
+
+/* Whether the node gives a file of two chunks another CID than these settings do.  Its file was then edited after its start. */
+static bool differs_on_sample(struct node_link *link, const json_t *import)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(node_call_free) struct node_call *call = NULL;
+	CLEANUP(buf_free) struct buf body = { 0 };
+	struct kubo_request request = { .command = "add?only-hash=true&quieter=true&pin=false",
+					.idle_us = IDLE_US };
+	struct builder builder = { 0 };
+	struct file_builder file = { .builder = &builder };
+	struct cid theirs = { 0 };
+	struct kubo_objects entries = { .each = take_hash, .ctx = &theirs };
+	struct slice sample;
+	struct car_form form;
+	struct built ours;
+	struct rand rand;
+	struct err ignored;
+	bool has_answered;
+
+	if (!import_build_options(import, "", &builder.options))
+		return false;
+	sample.len = builder.options.chunk_bytes + 1;
+	sample.ptr = arena_new_array(mem, uint8_t, sample.len);
+	file_builder_write(&file, sample);
+	ours = file_builder_finish(&file);
+	rand_init_system(&rand);
+	form = car_form_new(&rand, mem);
+	request.content_type = form.content_type;
+	buf_add_slice(&body, form.head);
+	buf_add_slice(&body, sample);
+	buf_add_slice(&body, form.tail);
+	has_answered = node_call_open(link, &request, &call, &ignored) &&
+		       node_call_send(call, buf_slice(&body), true, &entries, &ignored);
+	kubo_objects_free(&entries);
+	file_builder_free(&file);
+	buf_free(&builder.scratch);
+	return has_answered && !slice_eq(cid_slice(&theirs), built_slice(&ours));
+}
+
+static bool are_in_effect(struct import_settings *all, const struct reading *r,
+			  struct node_link *link, const json_t *import, struct kubo_process process)
+{
+	bool is_unchanged, is_same_daemon;
+
+	pthread_mutex_lock(&all->lock);
+	is_unchanged = json_equal(import, r->import);
+	is_same_daemon = kubo_process_ran_at(process, r->process_at);
+	pthread_mutex_unlock(&all->lock);
+	return is_unchanged || (!is_same_daemon && !differs_on_sample(link, import));
+}
+
 static bool refresh(struct import_settings *all, struct reading *r, struct node_link *link,
 		    struct err *err)
 {
@@ -78,11 +139,11 @@ static bool refresh(struct import_settings *all, struct reading *r, struct node_
 				 (void *)&import, err);
 	const bool has_answered = ok || err->code == ERR_INVALID || err->code == ERR_DENIED;
 	const struct kubo_process process = ok ? read_process(link) : (struct kubo_process){ 0 };
+	const bool is_known = ok && are_in_effect(all, r, link, import, process);
 
 	pthread_mutex_lock(&all->lock);
 	r->fresh_until = has_answered ? asked_at + FRESH_US : 0;
-	r->is_known = ok && (json_equal(import, r->import) ||
-			     !kubo_process_ran_at(process, r->process_at));
+	r->is_known = is_known;
 	if (ok)
 		r->process_at = process.until_us;
 	if (r->is_known) {

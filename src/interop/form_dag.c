@@ -5,6 +5,7 @@
 #include "dag/unixfs.h"
 #include "interop/multipart.h"
 #include "interop/quoted_printable.h"
+#include "model/excerpt.h"
 
 struct form_dag {
 	struct builder builder;
@@ -116,7 +117,10 @@ static bool add_to_tree(struct form_dag *f, const struct built *file, struct err
 
 	if (f->root_name.len > 0)
 		(void)slice_cut(&path, '/');
-	return !f->tree || tree_builder_add(f->tree, path, file, err);
+	if (!f->tree || tree_builder_add(f->tree, path, file, err))
+		return true;
+	return f->root_name.len > 0 &&
+	       err_wrap(err, "in \"%s\"", excerpt(buf_slice(&f->root_name)).text);
 }
 
 static bool end_part(void *ctx, struct err *err)

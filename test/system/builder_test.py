@@ -143,7 +143,7 @@ class Forms(Comparing):
     def test_a_name_that_is_used_twice_is_refused(self):
         for second in ("d/a", "d/a/b"):
             reply = self.p.ask("POST", "/v1/add", raw=form([("d/a", FILE, b"1"), (second, FILE, b"2")]), headers=FORM)
-            self.assertEqual((reply.status, 'entry named "a"' in reply.json["detail"]), (400, True))
+            self.assertEqual((reply.status, 'in "d": "a' in reply.json["detail"]), (400, True))
 
 
 class Fallbacks(Comparing):
@@ -179,6 +179,9 @@ class Fallbacks(Comparing):
         before = self.ours(self.body)
         edit_config(self.node, "Import", CidVersion=1)
         time.sleep(0.3)  # a reading is reused for less than that
+        self.assertEqual(self.ours(self.body), before)
+        self.p.stop()
+        self.p.start()
         self.assertEqual(self.ours(self.body), before)
         self.configure({"CidVersion": 1})
         self.assertEqual((self.ours(self.body)[:4], calls(self.node)["add"]), ("bafy", 0))

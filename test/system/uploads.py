@@ -33,9 +33,9 @@ def forget_calls(*nodes):
 
 
 def calls(node):
-    """The commands since forget_calls(), without the probes of `peer check`."""
+    """The commands since forget_calls(), without the probes of `peer check` and of the import settings."""
     made = [c for c in node.rpc("diag/cmds").json if not str(c["Args"]).startswith("['bafyqakub3avfqjiaafkreiaaaa")]
-    return collections.Counter(c["Command"] for c in made)
+    return collections.Counter(c["Command"] for c in made if "quieter" not in c["Options"])
 
 
 def edit_config(node, section, **values):
