@@ -157,7 +157,7 @@ bool upload_send(struct upload_send *s, const char *target, const struct upload_
 	rand_init_system(&rand);
 	if (!body->one_time && !s->session->refuses_keys)
 		key = hex_random(&rand, 16, s->client->in->mem);
-	s->history = (struct upload_history){ 0 };
+	s->history.made = 0;
 	while (attempt(s, target, body, key, err)) {
 		const enum upload_next next = upload_retry_decide(&s->history, &s->last);
 
@@ -183,10 +183,5 @@ enum exit_code upload_send_outcome(const struct upload_send *s)
 			      s->client->base, label, curl_easy_strerror(last.code));
 	else if (last.status != 0 || !s->session->is_stopped)
 		code = client_outcome(s->client, last.code, buf_slice(&s->reply));
-	if (code && s->history.may_be_pinned)
-		(void)fprintf(stderr,
-			      "%s may have been pinned. Check `pinfold pin ls` before you upload "
-			      "it again.\n",
-			      label);
 	return code;
 }

@@ -154,6 +154,8 @@ static void note_leftover(const struct upload *u, const struct target *t)
 		sent = push_sent(u->push, t);
 	if (!o->leftovers || sent == 0 || upload_stores_nothing(u))
 		return;
+	if (u->status.result.outcome == PINS_KEY_IN_USE) /* another attempt pins the same blocks */
+		return;
 	if (u->node_failed || (is_pinned && t->state != TARGET_UNNEEDED))
 		return;
 	if (is_pinned)
@@ -240,6 +242,8 @@ bool upload_check(struct upload *u, struct err *err)
 	u->over_quota = NULL;
 	if (!pins_key_is_done(r->pins, &r->call, r->options.ask.key, u->mem, &u->is_replay, err))
 		return false;
+	if (u->is_replay)
+		u->prospect.settings = r->options.ask.settings;
 	if (!upload_stores_nothing(u)) {
 		if (!pins_check_create(r->pins, &r->call, r->options.replaced, &r->options.ask,
 				       u->mem, &u->status.result, &u->prospect, err))
@@ -263,8 +267,13 @@ const char *upload_add_options(const struct upload *u)
 static struct node_needs needs_of(const struct upload *u)
 {
 	const struct slice_list allocations = u->request.options.ask.allocations;
+	uint32_t avoided;
 
+	if (u->request.options.delta ||
+	    !memo_get(u->request.failed_nodes, u->request.call.owner, &avoided))
+		avoided = 0;
 	return (struct node_needs){
+		.avoided = avoided,
 		.zones = u->prospect.settings.zones,
 		.tags = u->prospect.settings.peer_tags,
 		.preferred = allocations.n > 0 ? allocations : u->prospect.predecessor_nodes,
@@ -308,9 +317,8 @@ static bool borrow_targets(struct upload *u, struct err *err)
 		if (r->options.delta && holders.n > 0 && !slice_list_has(holders, t->loan.peer_id))
 			target_drop(t, TARGET_UNNEEDED);
 	return targets_next(&u->targets, NULL) ||
-	       upload_refuse(
-		       u, UPLOAD_INCOMPLETE,
-		       "no node of the replaced pin can take the new version; send all of it");
+	       upload_refuse(u, UPLOAD_INCOMPLETE,
+			     "no node of the replaced pin can take the new version");
 }
 
 struct settings_step {

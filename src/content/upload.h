@@ -24,6 +24,7 @@
 #pragma once
 
 #include "content/import_settings.h"
+#include "content/memo.h"
 #include "content/push.h"
 #include "interop/upload_body.h"
 #include "kubo/import_profile.h"
@@ -72,6 +73,7 @@ struct upload_request { /* what it points to outlives the upload */
 	struct pins *pins;
 	struct node_pool *pool;
 	struct import_settings *import_settings;
+	struct memo *failed_nodes; /* by owner: where an upload has just met a corrupt block */
 	uint64_t max_bytes, keep_free_bytes;
 
 	struct pins_call call;

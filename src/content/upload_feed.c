@@ -199,6 +199,7 @@ static void send_blocks(struct upload *u, bool last)
 		buf_add_slice(&u->blocks, u->form.tail);
 	send_to_nodes(u, buf_slice(&u->blocks), last);
 	u->blocks.len = 0;
+	u->pushed_at = targets_now_us();
 }
 
 static void take_built_block(void *ctx, const struct built *built, struct slice bytes)
@@ -211,6 +212,14 @@ static void take_built_block(void *ctx, const struct built *built, struct slice 
 		send_blocks(u, false);
 }
 
+/* A slow client takes long to fill a chunk, and workers and proxies end a silent call.  Kubo stores no inline block. */
+static void keep_call_alive(struct upload *u)
+{
+	if (u->dag && u->blocks.len == 0 && targets_now_us() - u->pushed_at > US_PER_S)
+		car_add_block(&u->blocks, &(struct cid){ .len = 4, .bytes = { 1, CODEC_RAW } },
+			      SLICE_LIT(""));
+}
+
 bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *err)
 {
 	assert(upload_is_running(u));
@@ -221,6 +230,7 @@ bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *e
 		return false;
 	if (u->dag && !form_dag_feed(u->dag, bytes, last, err))
 		return false;
+	keep_call_alive(u);
 	if (!u->dag)
 		send_to_nodes(u, bytes, last);
 	else if (last || u->blocks.len > 0)

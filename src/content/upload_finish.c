@@ -72,11 +72,11 @@ static enum step_result pin_on(struct target *t, void *ctx)
 
 static bool refuse_delta(struct upload *u, const char *why)
 {
-	return upload_refuse(u, UPLOAD_INCOMPLETE,
-			     arena_printf(u->mem,
-					  "the new version is incomplete without the blocks that "
-					  "were left out; send all of it (%s)",
-					  why));
+	return upload_refuse(
+		u, UPLOAD_INCOMPLETE,
+		arena_printf(u->mem,
+			     "the nodes cannot complete the new version from the replaced pin: %s",
+			     why));
 }
 
 /* Kubo has verified what it was sent, so a corrupt block is one that the node had before. */
@@ -86,13 +86,17 @@ static bool blame_read(struct upload *u, const struct err *err)
 	    kubo_classify(500, exchange_error_text(err)) != KUBO_CORRUPT)
 		return upload_blame_node(u, err);
 	log_err(LOG_WARN, err, "upload failed");
-	node_pool_avoid(u->request.pool, u->targets.at[0].loan.peer_no);
+	for (size_t i = u->targets.n; i-- > 0;)
+		if (u->targets.at[i].state == TARGET_FAILED)
+			memo_put(u->request.failed_nodes, u->request.call.owner,
+				 u->targets.at[i].loan.peer_no, US_PER_MIN);
 	u->node_failed = true;
 	if (u->request.options.delta)
 		return refuse_delta(u, "a stored block is corrupt");
 	return upload_refuse(u, UPLOAD_UNAVAILABLE,
 			     "the Kubo node has kept a corrupt block in place of an uploaded one; "
-			     "a retry prefers another node");
+			     "a retry prefers any other node, and an operator can delete the block "
+			     "with `ipfs repo verify --drop`");
 }
 
 static void screen_block(void *upload, const struct cid *cid)

@@ -37,6 +37,7 @@ struct upload {
 	struct form_dag *dag;     /* NULL: Pinfold does not build the DAG */
 	struct car_form form;     /* around the blocks of `dag` */
 	struct buf blocks;        /* of `dag` that are not pushed yet */
+	int64_t pushed_at;        /* mono */
 	struct push *push;
 	struct node_call *call; /* instead of a push, if Kubo builds the DAG */
 	struct kubo_objects entries;

@@ -113,6 +113,8 @@ static void assign_blame(const struct local_call *call, struct err *err)
 
 	if (outcome == KUBO_DISK_FULL)
 		worker_note_disk_full(call->link->worker, call->link->peer_no);
+	if (outcome == KUBO_CORRUPT && call->progress.each)
+		worker_note_corrupt(call->link->upload);
 	if (call->test == SELF_TESTS || !self_test_doubts(outcome, err->text))
 		return;
 	if (is_node_at_fault(call)) {

@@ -1,7 +1,6 @@
 #include "nodes/pool.h"
 
 #include <assert.h>
-#include <stdatomic.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
@@ -11,7 +10,6 @@
 #define RECENT_REPORT_US (20 * US_PER_S) /* above the default of worker.report */
 #define ARRIVAL_US       (2 * US_PER_S)
 #define ARRIVAL_POLL_US  (50 * US_PER_MS)
-#define AVOID_US         US_PER_MIN
 #define FEW_UPLOADS      4 /* a worker of an earlier release has room for so many on each of its nodes */
 
 struct node_pool {
@@ -19,8 +17,6 @@ struct node_pool {
 	struct store *store;
 	struct clock *clock;
 	struct slots *uploads, *lookups;
-	_Atomic uint32_t avoided;
-	_Atomic int64_t avoided_until; /* mono */
 };
 
 struct node_pool *node_pool_new(struct nodes *nodes, struct store *store, struct clock *clock,
@@ -72,18 +68,10 @@ static bool is_better(const struct peer_row *a, const struct peer_row *b,
 	return a->free_bytes > b->free_bytes;
 }
 
-void node_pool_avoid(struct node_pool *pool, uint32_t peer_no)
-{
-	pool->avoided = peer_no;
-	pool->avoided_until = clock_mono_us(pool->clock) + AVOID_US;
-}
-
 static bool is_faulty(const struct node_pool *pool, const struct peer_row *peer)
 {
 	struct worker_node node;
 
-	if (peer->peer_no == pool->avoided && clock_mono_us(pool->clock) < pool->avoided_until)
-		return true;
 	return nodes_get(pool->nodes, peer->peer_no, &node) && node.is_faulty;
 }
 
@@ -114,7 +102,7 @@ static void borrow_best(const struct node_pool *pool, struct node_loan *loan,
 		if (!best)
 			return;
 		tried[best - peers] = true;
-		if (is_faulty(pool, best) == faulty)
+		if ((is_faulty(pool, best) || best->peer_no == needs->avoided) == faulty)
 			(void)borrow(pool, best, loan);
 	}
 }

@@ -21,6 +21,7 @@ struct node_needs { /* zero: any node */
 	struct slice_list zones, tags;
 	struct slice_list preferred; /* peer ids */
 	uint64_t bytes;              /* of free space */
+	uint32_t avoided;            /* the peer that is the last choice */
 };
 
 struct node_loan {
@@ -51,9 +52,6 @@ struct further_needs {
 bool node_pool_borrow_several(struct node_pool *pool, const struct node_needs *needs,
 			      struct further_needs further, struct arena *mem,
 			      struct node_loan *out, size_t *n_loans, struct err *err) MUST_CHECK;
-
-/* Makes a node the last choice for a minute, so that the retry of a call goes to another one. */
-void node_pool_avoid(struct node_pool *pool, uint32_t peer_no);
 
 /* As node_pool_borrow(), for a path lookup, which is refused if too many run.  *out and `owner` must stay in place
  * too. */

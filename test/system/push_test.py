@@ -14,7 +14,7 @@ from distributed import Worker, paused
 from scrub_test import corrupt
 from servers import stays, until
 from upload_inputs_test import Block, car
-from uploads import MIB, OpenUpload, Uploading, calls, edit_config, forget_calls
+from uploads import FILE, FORM, MIB, OpenUpload, Uploading, calls, edit_config, forget_calls, form
 
 
 class Push(Uploading):
@@ -231,7 +231,16 @@ class ReadBack(Uploading):
 
     def test_a_corrupt_leftover_with_hash_on_read(self):
         self.corrupt_leftovers(True)
+        other = {"PINFOLD_KEY": self.p.owner_key("other")}
         self.assertIn("corrupt block", self.assert_pinned_only_when_whole(self.rotten())["notes"])
+        self.assertEqual(self.holders(self.add(self.write("f", os.urandom(99)), **other)), [self.node])
+        self.node.ipfs("repo", "verify", "--drop")
+
+    def test_a_corrupt_leftover_on_the_only_node_is_looked_for(self):
+        self.start(True)
+        refused = self.p.ask("POST", "/v1/add?cid-version=1", raw=form([("f", FILE, self.rotten())]), headers=FORM)
+        self.assertEqual((refused.status, "corrupt block" in refused.json["detail"]), (503, True))
+        until(lambda: calls(self.node)["repo/verify"], "the worker reads the repository")
         self.node.ipfs("repo", "verify", "--drop")
 
 

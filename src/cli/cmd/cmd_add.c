@@ -266,8 +266,8 @@ static bool send_new_blocks(struct adding *a, struct upload *u)
 		return false;
 	if (strcmp(last->code, "conflict") != 0)
 		return true;
-	(void)fputs("note: The nodes lack a part of the previous version, so everything is sent.\n",
-		    stderr);
+	(void)fprintf(stderr, "note: Sending everything, because %s.\n",
+		      text_cleaned(last->detail, u->files.mem));
 	return false;
 }
 
@@ -401,6 +401,11 @@ static bool upload_next(struct adding *a, struct client *client)
 		code = take_result(a, &u);
 	else
 		fprintf(stderr, "pinfold: %s\n", text_cleaned(err.text, client->in->mem));
+	if (code && u.send.history.may_be_pinned)
+		fprintf(stderr,
+			"%s may have been pinned. Check `pinfold pin ls` before you upload it "
+			"again.\n",
+			text_cleaned(u.send.label, client->in->mem));
 	if (code && !a->session.is_stopped)
 		a->code = code;
 	a->session.is_stopped = a->code == EXIT_UNREACHABLE;

@@ -41,6 +41,7 @@ struct api {
 	struct psa_counts *psa_counts;
 	atomic_bool refuses_transfers;
 	struct import_settings *import_settings;
+	struct memo *failed_upload_nodes;
 	struct node_pool *node_pool;
 	struct slots *download_slots, *gateway_slots;
 	struct rate *gateway_rate;

@@ -158,6 +158,7 @@ struct node {
 	bool deep_ordered;                   /* under the worker's lock */
 	struct scrub_counts verify_scrubbed; /* the counters when the verification began */
 	unsigned n_repairing;                /* tasks */
+	atomic_bool corruption_noted;        /* by an upload */
 	bool drop_wanted;                    /* a repair has met a corrupt block */
 	bool drop_found;                     /* the last run of repo/verify has deleted some */
 	bool dropping;                       /* the run of drop_op deletes */

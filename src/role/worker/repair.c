@@ -201,6 +201,12 @@ void repair_leftover(struct node *node)
 	node->drop_wanted |= kubo_can_drop_blocks(node->agent);
 }
 
+void worker_note_corrupt(const struct worker_loan *loan)
+{
+	if (loan->node)
+		loan->node->corruption_noted = true;
+}
+
 void repair_hurry(struct node *node, struct task *t)
 {
 	if (!t->damaged)
@@ -214,6 +220,8 @@ void repair_hurry(struct node *node, struct task *t)
 
 bool repair_step(struct node *node, int64_t *due_us, struct err *err)
 {
+	if (atomic_exchange(&node->corruption_noted, false))
+		repair_leftover(node);
 	if (!node->drop_wanted || node->drop_op || node->sources)
 		return true;
 	if (node->state != NODE_UP || node_gc_holds(node))

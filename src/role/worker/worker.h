@@ -239,6 +239,9 @@ struct cid;
  * not move until it is returned. */
 void worker_note_root(const struct worker_loan *loan, const struct cid *cid, bool pinned);
 
+/* The pin of an upload has met a corrupt block.  A zeroed loan is fine. */
+void worker_note_corrupt(const struct worker_loan *loan);
+
 /* From any thread: an upload was pinned on that peer's node with this size, so it needs no measuring.
  * 0: the size is unknown. */
 void worker_note_size(struct worker *w, uint32_t peer_no, const struct cid *cid, uint64_t bytes);
