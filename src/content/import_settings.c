@@ -9,7 +9,9 @@
 #include "kubo/import_build.h"
 #include "kubo/probes.h"
 
-#define FRESH_US        (250 * US_PER_MS)
+#define FRESH_US (250 * US_PER_MS)
+#define REFRESH_US \
+	(750 * US_PER_MS) /* other uploads do not wait for a refresh that has just begun */
 #define IDLE_US         (10 * US_PER_S)
 #define REPLY_BYTES_MAX ((size_t)256 << 10)
 
@@ -18,6 +20,7 @@ struct reading {
 	int64_t process_at;  /* when their daemon ran, by the node's clock */
 	bool is_known;       /* they still are */
 	int64_t fresh_until; /* mono */
+	bool is_refreshing;
 };
 
 struct import_settings {
@@ -143,6 +146,7 @@ static bool refresh(struct import_settings *all, struct reading *r, struct node_
 
 	pthread_mutex_lock(&all->lock);
 	r->fresh_until = has_answered ? asked_at + FRESH_US : 0;
+	r->is_refreshing = false;
 	r->is_known = is_known;
 	if (ok)
 		r->process_at = process.until_us;
@@ -155,23 +159,45 @@ static bool refresh(struct import_settings *all, struct reading *r, struct node_
 	return has_answered;
 }
 
-bool import_settings_read(struct import_settings *all, const struct node_loan *node,
-			  const char *given, struct build_options *out, bool *applies,
-			  struct err *err)
+/* The lock is held. */
+static bool is_usable(const struct import_settings *all, const struct reading *r)
 {
+	return r &&
+	       clock_mono_us(all->clock) < r->fresh_until + (r->is_refreshing ? REFRESH_US : 0);
+}
+
+bool import_settings_recall(struct import_settings *all, const struct node_loan *node,
+			    const char *given, struct build_options *out, bool *applies)
+{
+	const struct reading *r;
 	char agent[96];
-	struct reading *r;
-	bool is_fresh;
+	bool found;
 
 	*applies = false;
 	(void)snprintf(agent, sizeof(agent), "%.*s", SLICE_FMT(node->peer->agent));
 	if (!kubo_matches_builder(agent))
 		return true;
 	pthread_mutex_lock(&all->lock);
-	r = map_ensure(&all->readings, node->peer_id, sizeof(*r));
-	is_fresh = clock_mono_us(all->clock) < r->fresh_until;
+	r = map_get(&all->readings, node->peer_id);
+	found = is_usable(all, r);
+	*applies = found && r->is_known && import_build_options(r->import, given, out);
 	pthread_mutex_unlock(&all->lock);
-	if (!is_fresh && !refresh(all, r, node->link, err))
+	return found;
+}
+
+bool import_settings_read(struct import_settings *all, const struct node_loan *node,
+			  const char *given, struct build_options *out, bool *applies,
+			  struct err *err)
+{
+	struct reading *r;
+
+	if (import_settings_recall(all, node, given, out, applies))
+		return true;
+	pthread_mutex_lock(&all->lock);
+	r = map_ensure(&all->readings, node->peer_id, sizeof(*r));
+	r->is_refreshing = true;
+	pthread_mutex_unlock(&all->lock);
+	if (!refresh(all, r, node->link, err))
 		return false;
 	pthread_mutex_lock(&all->lock);
 	*applies = r->is_known && import_build_options(r->import, given, out);

@@ -20,3 +20,7 @@ void import_settings_free(struct import_settings *all); /* NULL is fine */
 bool import_settings_read(struct import_settings *all, const struct node_loan *node,
 			  const char *given, struct build_options *out, bool *applies,
 			  struct err *err) MUST_CHECK;
+
+/* The same without blocking.  False if the node must be asked. */
+bool import_settings_recall(struct import_settings *all, const struct node_loan *node,
+			    const char *given, struct build_options *out, bool *applies);

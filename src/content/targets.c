@@ -12,9 +12,11 @@ int64_t targets_now_us(void)
 	return clock_mono_us(&clock);
 }
 
-void targets_init(struct targets *all, const struct node_loan *loans, size_t n)
+void targets_init(struct targets *all, const struct node_loan *loans, size_t n,
+		  struct thread_cache *threads)
 {
 	assert(all->n == 0 && n > 0 && n <= TARGETS_MAX);
+	all->threads = threads;
 	wakeup_init(&all->news);
 	for (; all->n < n; all->n++)
 		all->at[all->n] =
@@ -23,9 +25,7 @@ void targets_init(struct targets *all, const struct node_loan *loans, size_t n)
 
 static void join(struct target *t)
 {
-	if (t->has_thread)
-		pthread_join(t->thread, NULL);
-	t->has_thread = false;
+	thread_cache_join(t->all->threads, TAKE(t->thread));
 }
 
 void targets_close(struct targets *all)
@@ -67,13 +67,12 @@ void targets_return_unneeded(struct targets *all)
 	}
 }
 
-static void *run_step(void *target)
+static void run_step(void *target)
 {
 	struct target *t = target;
 
 	t->result = t->step(t, t->ctx);
 	wakeup_knock(&t->all->news);
-	return NULL;
 }
 
 void targets_start(struct targets *all, target_step *step, void *ctx)
@@ -83,8 +82,8 @@ void targets_start(struct targets *all, target_step *step, void *ctx)
 		t->step = step;
 		t->ctx = ctx;
 		t->result = STEP_RUNNING;
-		t->has_thread = pthread_create(&t->thread, NULL, run_step, t) == 0;
-		if (t->has_thread)
+		t->thread = thread_cache_run(all->threads, run_step, t);
+		if (t->thread)
 			continue;
 		err_set(&t->why, ERR_UNAVAILABLE, "the server cannot start another thread");
 		t->result = STEP_FAILED;

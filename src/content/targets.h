@@ -6,8 +6,7 @@
  */
 #pragma once
 
-#include <pthread.h>
-
+#include "base/thread_cache.h"
 #include "base/wakeup.h"
 #include "nodes/pool.h"
 
@@ -38,19 +37,20 @@ struct target {
 	struct targets *all;
 	target_step *step;
 	void *ctx;
-	pthread_t thread;
-	bool has_thread;
+	struct cached_thread *thread;
 	_Atomic enum step_result result;
 };
 
 struct targets { /* zeroed: none */
 	struct target at[TARGETS_MAX];
 	size_t n;
+	struct thread_cache *threads;
 	struct wakeup news; /* from a step */
 };
 
 /* Takes over the loans.  *all then stays in place. */
-void targets_init(struct targets *all, const struct node_loan *loans, size_t n);
+void targets_init(struct targets *all, const struct node_loan *loans, size_t n,
+		  struct thread_cache *threads);
 
 /* Cancels all steps, waits for their threads, and returns the nodes.  It may be called again. */
 void targets_close(struct targets *all);
@@ -59,7 +59,7 @@ void targets_close(struct targets *all);
 struct target *targets_next(struct targets *all, const struct target *t);
 
 #define FOR_EACH_TARGET(t, all) \
-	for (struct target *t = targets_next(all, NULL); (t); (t) = targets_next(all, t))
+	for (struct target * (t) = targets_next(all, NULL); (t); (t) = targets_next(all, t))
 
 /* Cancels the target's step.  Its node stays held. */
 void target_drop(struct target *t, enum target_state state);

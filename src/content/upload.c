@@ -2,10 +2,31 @@
 
 #include <assert.h>
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/percent.h"
 #include "content/upload_steps.h"
 #include "model/excerpt.h"
+
+#define IDLE_THREADS_MAX 64
+
+struct upload_shared *upload_shared_new(struct clock *clock)
+{
+	struct upload_shared *shared = xmalloc(sizeof(*shared));
+
+	*shared = (struct upload_shared){ .import_settings = import_settings_new(clock),
+					  .failed_nodes = memo_new(clock),
+					  .threads = thread_cache_new(IDLE_THREADS_MAX) };
+	return shared;
+}
+
+void upload_shared_free(struct upload_shared *shared)
+{
+	import_settings_free(shared->import_settings);
+	memo_free(shared->failed_nodes);
+	thread_cache_free(shared->threads);
+	xfree(shared);
+}
 
 bool upload_option(struct upload_options *o, struct slice name, struct slice value,
 		   struct arena *mem, bool *known, struct err *err)
@@ -270,7 +291,7 @@ static struct node_needs needs_of(const struct upload *u)
 	uint32_t avoided;
 
 	if (u->request.options.delta ||
-	    !memo_get(u->request.failed_nodes, u->request.call.owner, &avoided))
+	    !memo_get(u->request.shared->failed_nodes, u->request.call.owner, &avoided))
 		avoided = 0;
 	return (struct node_needs){
 		.avoided = avoided,
@@ -312,7 +333,7 @@ static bool borrow_targets(struct upload *u, struct err *err)
 		return false;
 	if (n == 0)
 		return refuse_without_node(u, loans);
-	targets_init(&u->targets, loans, n);
+	targets_init(&u->targets, loans, n, r->shared->threads);
 	FOR_EACH_TARGET (t, &u->targets)
 		if (r->options.delta && holders.n > 0 && !slice_list_has(holders, t->loan.peer_id))
 			target_drop(t, TARGET_UNNEEDED);
@@ -344,11 +365,16 @@ static const struct build_options *choose_builder(struct upload *u)
 	struct settings_step *s = arena_new_of(u->mem, struct settings_step);
 	const struct target *first;
 	struct err unanswered; /* Kubo's add then fails too, or does not need the settings */
-	bool agree;
+	bool are_recalled = true, agree;
 
-	*s = (struct settings_step){ .settings = u->request.import_settings,
+	*s = (struct settings_step){ .settings = u->request.shared->import_settings,
 				     .given = upload_add_options(u) };
-	agree = targets_run(&u->targets, read_settings, s, &unanswered) == STEP_DONE;
+	FOR_EACH_TARGET (t, &u->targets)
+		are_recalled &=
+			import_settings_recall(s->settings, &t->loan, s->given,
+					       &s->options[t->index], &s->applies[t->index]);
+	agree = are_recalled ||
+		targets_run(&u->targets, read_settings, s, &unanswered) == STEP_DONE;
 	first = targets_next(&u->targets, NULL);
 	if (!first) {
 		upload_refuse(u, UPLOAD_UNAVAILABLE, arena_printf(u->mem, "%s", unanswered.text));
@@ -391,8 +417,8 @@ bool upload_build_options(struct upload *u, struct build_options *out, bool *app
 		return false;
 	if (!loan.link)
 		return refuse_without_node(u, &loan);
-	ok = import_settings_read(r->import_settings, &loan, upload_add_options(u), out, applies,
-				  err);
+	ok = import_settings_read(r->shared->import_settings, &loan, upload_add_options(u), out,
+				  applies, err);
 	node_loan_return(&loan);
 	return ok;
 }

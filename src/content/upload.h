@@ -69,11 +69,20 @@ struct upload_entry {
 	uint64_t size; /* of its DAG; 0: unknown */
 };
 
+struct upload_shared { /* by all uploads of a server */
+	struct import_settings *import_settings;
+	struct memo *failed_nodes; /* by owner: where an upload has just met a corrupt block */
+	struct thread_cache *threads;
+};
+
+/* `clock` outlives it. */
+struct upload_shared *upload_shared_new(struct clock *clock);
+void upload_shared_free(struct upload_shared *shared); /* after its uploads */
+
 struct upload_request { /* what it points to outlives the upload */
 	struct pins *pins;
 	struct node_pool *pool;
-	struct import_settings *import_settings;
-	struct memo *failed_nodes; /* by owner: where an upload has just met a corrupt block */
+	const struct upload_shared *shared;
 	uint64_t max_bytes, keep_free_bytes;
 
 	struct pins_call call;

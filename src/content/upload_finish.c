@@ -88,7 +88,7 @@ static bool blame_read(struct upload *u, const struct err *err)
 	log_err(LOG_WARN, err, "upload failed");
 	for (size_t i = u->targets.n; i-- > 0;)
 		if (u->targets.at[i].state == TARGET_FAILED)
-			memo_put(u->request.failed_nodes, u->request.call.owner,
+			memo_put(u->request.shared->failed_nodes, u->request.call.owner,
 				 u->targets.at[i].loan.peer_no, US_PER_MIN);
 	u->node_failed = true;
 	if (u->request.options.delta)

@@ -144,6 +144,7 @@ static void stream_body(struct kubo_exchange *x, const char *type, struct arena 
 	curl_easy_setopt(x->easy, CURLOPT_UPLOAD_BUFFERSIZE, SEND_BUFFER);
 	/* libcurl could not send the body again if the node had closed an idle connection. */
 	curl_easy_setopt(x->easy, CURLOPT_FRESH_CONNECT, 1L);
+	curl_easy_setopt(x->easy, CURLOPT_FORBID_REUSE, 1L);
 }
 
 static void start(struct kubo_exchange *x)

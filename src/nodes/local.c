@@ -183,7 +183,7 @@ static struct node_link *link_to(struct local_nodes *l, uint32_t peer_no, enum n
 			snprintf(link->base.pin_name, sizeof(link->base.pin_name), "%s",
 				 link->loan.pin_name);
 		}
-		if (use == NODE_SERVE) {
+		if (use != NODE_READ) {
 			link->idle = &l->idle;
 			link->url = node.url;
 			link->connection = idle_take(&l->idle, node.url);

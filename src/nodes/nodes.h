@@ -48,8 +48,8 @@ void nodes_cancel_calls(struct nodes *nodes);
 struct node_link;
 
 enum node_use {
-	NODE_READ,  /* for calls that store nothing */
-	NODE_HOLD,  /* the worker starts no garbage collection while the link is open */
+	NODE_READ, /* for calls that store nothing */
+	NODE_HOLD, /* as NODE_SERVE, and the worker starts no garbage collection while the link is open */
 	NODE_SERVE, /* as NODE_READ, on a connection that is kept for the next link */
 };
 

@@ -40,8 +40,7 @@ struct api {
 	struct bulk_pace *bulk_pace;
 	struct psa_counts *psa_counts;
 	atomic_bool refuses_transfers;
-	struct import_settings *import_settings;
-	struct memo *failed_upload_nodes;
+	struct upload_shared *upload_shared;
 	struct node_pool *node_pool;
 	struct slots *download_slots, *gateway_slots;
 	struct rate *gateway_rate;

@@ -5,11 +5,10 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
-#include "content/import_settings.h"
 #include "content/links.h"
-#include "content/memo.h"
 #include "content/published.h"
 #include "content/stored.h"
+#include "content/upload.h"
 #include "net/url.h"
 #include "role/api/bulk_pace.h"
 #include "role/api/call.h"
@@ -44,8 +43,7 @@ struct api *api_new(const struct api_options *options)
 	api->users = users_new(options->users, options->n_users);
 	api->psa_counts = psa_counts_new();
 	api->waiters = waiters_new();
-	api->import_settings = import_settings_new(options->clock);
-	api->failed_upload_nodes = memo_new(options->clock);
+	api->upload_shared = upload_shared_new(options->clock);
 	api->node_pool = node_pool_new(options->nodes, options->store, options->clock,
 				       options->upload_slots);
 	api->node_loads =
@@ -69,8 +67,7 @@ void api_free(struct api *api)
 		return;
 	bulk_pace_free(api->bulk_pace);
 	delegates_free(api->delegates);
-	import_settings_free(api->import_settings);
-	memo_free(api->failed_upload_nodes);
+	upload_shared_free(api->upload_shared);
 	node_pool_free(api->node_pool);
 	node_loads_free(api->node_loads);
 	slots_free(api->download_slots);

@@ -208,8 +208,7 @@ static struct upload_request request_of(struct call *c, const struct upload_opti
 	return (struct upload_request){
 		.pins = c->api->options.pins,
 		.pool = c->api->node_pool,
-		.import_settings = c->api->import_settings,
-		.failed_nodes = c->api->failed_upload_nodes,
+		.shared = c->api->upload_shared,
 		.max_bytes = c->api->options.max_upload,
 		.keep_free_bytes = c->api->options.keep_free_bytes,
 		.call = call_pins(c),

@@ -2,7 +2,7 @@
 
 #include "role/worker/node.h"
 
-#define FRESH_US (250 * US_PER_MS) /* less than a restart takes */
+#define FRESH_US (400 * US_PER_MS) /* less than a restart takes */
 #define PAUSE_US (10 * US_PER_MIN)
 
 int64_t hash_trust_next(int64_t unhashed_at, bool is_set, struct kubo_process process)
@@ -37,6 +37,14 @@ bool hash_trust_ask(struct node *node, struct err *err)
 	if (h->op || !node->scrub.loaded || node_mono_us(node) < h->paused_until)
 		return true;
 	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_HASH_ON_READ }, &h->op, err);
+}
+
+bool hash_trust_step(struct node *node, struct err *err)
+{
+	if (node->gc.loans == 0 || hash_trust_verdict(node) == HASHES_UNCHECKED)
+		return true;
+	return node_mono_us(node) - node->hash_trust.asked_at < FRESH_US / 2 ||
+	       hash_trust_ask(node, err);
 }
 
 bool hash_trust_done(struct node *node, const struct kubo_done *done, struct err *err)

@@ -28,6 +28,9 @@ struct node;
 /* Asks for the setting, after a heartbeat. */
 bool hash_trust_ask(struct node *node, struct err *err) MUST_CHECK;
 
+/* Keeps the reading fresh while uploads run, so that their tasks need not ask. */
+bool hash_trust_step(struct node *node, struct err *err) MUST_CHECK;
+
 /* Takes the end of a KUBO_HASH_ON_READ or KUBO_PROCESS, also that of a task. */
 bool hash_trust_done(struct node *node, const struct kubo_done *done, struct err *err) MUST_CHECK;
 

@@ -450,6 +450,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(sync_step(node, due_us, &more_sync, &why), &ok, err, &why);
 	sooner(due_us, node_judge_tasks(node));
 	known_sizes_step(node);
+	expect(hash_trust_step(node, &why), &ok, err, &why);
 	expect(uploaded_step(node, due_us, &why), &ok, err, &why);
 	verify_step(node);
 	/* Slots are taken away before they are given. */

@@ -8,6 +8,7 @@
 #include "role/api/upload_stream.h"
 
 #define REPORT_WAIT_US (3 * US_PER_S)
+#define FINE_PAUSE_US  16000U
 
 static json_t *text_of(struct slice text)
 {
@@ -176,7 +177,8 @@ static const struct owner_pin *await_report(struct call *c, const struct owner_p
 	const struct owner_pin *read;
 	struct err ignored;
 
-	for (unsigned pause_us = 1000; pin->copies == 0; pause_us += pause_us / 4) {
+	for (unsigned pause_us = 1000; pin->copies == 0;
+	     pause_us += pause_us < FINE_PAUSE_US ? pause_us : pause_us / 4) {
 		if (!store_find(o->store, c->owner, pin->request_id, c->mem, &read, &ignored) ||
 		    !read)
 			break;
