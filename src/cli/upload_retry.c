@@ -11,7 +11,7 @@ static bool is_outcome_unknown(const struct upload_attempt *a)
 
 static bool is_transient(const struct upload_history *history, const struct upload_attempt *a)
 {
-	if (strcmp(a->code, "no_node") == 0 || (*a->code && a->http.status == 502))
+	if (strcmp(a->code, "no_node") == 0)
 		return false;
 	if (a->http.code == CURLE_COULDNT_CONNECT) /* a server that was there may be restarting */
 		return history->made > 1;

@@ -28,7 +28,7 @@ static void an_unknown_outcome_is_repeated_only_with_a_key(void **state UNUSED)
 		  .with_key = true,
 		  .without_key = true },
 		{ .http.status = 503, .code = "no_node" },
-		{ .http.status = 502, .code = "node_refused" },
+		{ .http.status = 500, .code = "node_refused" },
 		{ .http.status = 202, .is_whole = true },
 		{ .http.code = CURLE_COULDNT_CONNECT },
 	};

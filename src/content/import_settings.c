@@ -121,8 +121,18 @@ static bool differs_on_sample(struct node_link *link, const json_t *import)
 	return has_answered && !slice_eq(cid_slice(&theirs), built_slice(&ours));
 }
 
-static bool are_in_effect(struct import_settings *all, const struct reading *r,
-			  struct node_link *link, const json_t *import, struct kubo_process process)
+/* Credentials that allow only `add` are enough for an upload of files. */
+static bool refuses_blocks(struct node_link *link)
+{
+	struct err err;
+
+	return !node_ask(link, "dag/import" PROBE_NO_EFFECT, IDLE_US, NULL, NULL, &err) &&
+	       err.code == ERR_DENIED;
+}
+
+static bool can_build_with(struct import_settings *all, const struct reading *r,
+			   struct node_link *link, const json_t *import,
+			   struct kubo_process process)
 {
 	bool is_unchanged, is_same_daemon;
 
@@ -130,7 +140,9 @@ static bool are_in_effect(struct import_settings *all, const struct reading *r,
 	is_unchanged = json_equal(import, r->import);
 	is_same_daemon = kubo_process_ran_at(process, r->process_at);
 	pthread_mutex_unlock(&all->lock);
-	return is_unchanged || (!is_same_daemon && !differs_on_sample(link, import));
+	if (is_unchanged || is_same_daemon)
+		return is_unchanged;
+	return !refuses_blocks(link) && !differs_on_sample(link, import);
 }
 
 static bool refresh(struct import_settings *all, struct reading *r, struct node_link *link,
@@ -142,7 +154,7 @@ static bool refresh(struct import_settings *all, struct reading *r, struct node_
 				 (void *)&import, err);
 	const bool has_answered = ok || err->code == ERR_INVALID || err->code == ERR_DENIED;
 	const struct kubo_process process = ok ? read_process(link) : (struct kubo_process){ 0 };
-	const bool is_known = ok && are_in_effect(all, r, link, import, process);
+	const bool is_known = ok && can_build_with(all, r, link, import, process);
 
 	pthread_mutex_lock(&all->lock);
 	r->fresh_until = has_answered ? asked_at + FRESH_US : 0;

@@ -2,9 +2,6 @@
 
 #include <assert.h>
 
-/* Kubo authorizes a call by its path, and then refuses this value before it runs the command. */
-#define NO_EFFECT "?offline=check"
-
 /* An inline block with one link, to the raw block whose SHA-256 is all zeros. */
 #define BROKEN_DAG "bafyqakub3avfqjiaafkreiaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 
@@ -21,9 +18,9 @@ static const char *const fixed[PROBE_COMMANDS] = {
 	[PROBE_COMMAND_LINE] = PROBE_EXPVAR,
 	[PROBE_GATEWAY] = "GET /ipfs/bafkqaaa\nX-Forwarded-Host: 127.0.0.1",
 	[PROBE_LATE_ERROR] = ("dag/export?offline=true&arg=" BROKEN_DAG),
-	[PROBE_LARGE_BODY] = ("add" NO_EFFECT),
-	[PROBE_FILES_CP] = ("files/cp" NO_EFFECT),
-	[PROBE_FILES_RM] = ("files/rm" NO_EFFECT),
+	[PROBE_LARGE_BODY] = ("add" PROBE_NO_EFFECT),
+	[PROBE_FILES_CP] = ("files/cp" PROBE_NO_EFFECT),
+	[PROBE_FILES_RM] = ("files/rm" PROBE_NO_EFFECT),
 	[PROBE_SYSTEM] = "diag/sys",
 };
 
@@ -46,7 +43,7 @@ const char *kubo_probe_command(unsigned probe, struct arena *mem)
 {
 	if (probe < PROBE_COMMANDS)
 		return fixed[probe];
-	return arena_printf(mem, "%s" NO_EFFECT, kubo_needed_command(probe - PROBE_COMMANDS));
+	return arena_printf(mem, "%s" PROBE_NO_EFFECT, kubo_needed_command(probe - PROBE_COMMANDS));
 }
 
 bool kubo_is_probe(const char *command)
@@ -56,9 +53,9 @@ bool kubo_is_probe(const char *command)
 	for (size_t i = 0; i < ARRAY_LEN(fixed); i++)
 		if (strcmp(command, fixed[i]) == 0)
 			return true;
-	if (!slice_ends_with(name, NO_EFFECT))
+	if (!slice_ends_with(name, PROBE_NO_EFFECT))
 		return false;
-	name.len -= strlen(NO_EFFECT);
+	name.len -= strlen(PROBE_NO_EFFECT);
 	for (size_t i = 0; i < ARRAY_LEN(needed); i++)
 		if (slice_eq_str(name, needed[i]))
 			return true;

@@ -31,6 +31,9 @@ enum kubo_probe {
 #define KUBO_PROBES          (PROBE_COMMANDS + KUBO_NEEDED_COMMANDS)
 #define PROBE_BODY_BYTES     ((size_t)2 << 20) /* twice the default limit of nginx */
 
+/* Kubo authorizes a call by its path, and then refuses this value before it runs the command. */
+#define PROBE_NO_EFFECT "?offline=check"
+
 #define PROBE_HASH_ON_READ_COMMAND "config?arg=Datastore.HashOnRead"
 
 /* The one probe that is a GET beside /api/v0: Go's expvar page, which Kubo serves on its RPC port. */

@@ -10,6 +10,7 @@ import time
 import urllib.parse
 
 import servers
+from node_errors_test import FailingProxy
 from servers import until
 from uploads import DIRECTORY, FILE, FORM, LINK, MIB, Uploading, calls, edit_config, forget_calls, form
 
@@ -185,6 +186,14 @@ class Fallbacks(Comparing):
         self.assertEqual(self.ours(self.body), before)
         self.configure({"CidVersion": 1})
         self.assertEqual((self.ours(self.body)[:4], calls(self.node)["add"]), ("bafy", 0))
+
+    def test_a_node_that_allows_no_import(self):
+        proxy = FailingProxy(self.node.port)
+        proxy.broken, proxy.status = ["dag/import"], 403
+        self.p.stop()
+        self.p.command[self.p.command.index(self.node.url)] = f"http://127.0.0.1:{proxy.port}"
+        self.p.start()
+        self.assert_built_by_kubo(lambda: self.ours(self.body))
 
     def test_nodes_that_differ(self):
         self.configure({"CidVersion": 1})

@@ -104,13 +104,16 @@ class BehindProxies(OneNode):
         for remote in (True, False):
             with self.subTest(remote=remote):
                 p = self.serve(url, remote)
-                self.assert_fails_once(p, ["add", self.files(1, 3_000_000) / "f0"], "refuses add", "proxy", "Too Large")
+                file = self.files(1, 3_000_000) / "f0"
+                self.assert_fails_once(p, ["add", file], "refuses dag/import", "proxy", "Too Large")
                 self.assertIn("cannot take an upload of 2 MiB", p.cli("peer", "check", code=1).stdout)
 
     def test_a_proxy_that_streams_only_one_way_at_a_time_is_named(self):
         p = self.serve(self.nginx("client_max_body_size 0; location / { proxy_pass http://127.0.0.1:5001; "
                                   "proxy_http_version 1.1; proxy_buffering off; proxy_request_buffering off; }"))
-        self.assert_fails_once(p, ["add", "-r", self.files(5, 7_000_000)], "refuses add", "proxy_request_buffering")
+        add = ["add", "-r", self.files(5, 7_000_000)]
+        p.cli(*add)
+        self.assert_fails_once(p, [*add, "--chunker", "buzhash"], "refuses add", "proxy_request_buffering")
         self.assertIn("drops HTTP trailers", p.cli("peer", "check", code=1).stdout)
 
     def test_the_configuration_of_the_manual_works(self):
