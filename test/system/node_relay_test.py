@@ -54,7 +54,9 @@ class Apart(servers.Story):
         return path
 
     def add(self, p, path, *args):
-        return json.loads(p.cli("add", "--json", "--replicas", "2", path, *args, patience=600).stdout)
+        """With this chunker Kubo builds the DAG, so the upload reaches only one node."""
+        flags = ("--json", "--replicas", "2", "--chunker", "buzhash")
+        return json.loads(p.cli("add", *flags, path, *args, patience=600).stdout)
 
     def assert_on_both(self, cid, path):
         with open(path, "rb") as file:
