@@ -410,7 +410,7 @@ class Sessions(Downloads):
 
         def body():
             yield b'--b\r\nContent-Disposition: form-data; name="file"; filename="f"\r\n\r\n' + os.urandom(1000)
-            until(lambda: any(c["Active"] and c["Command"] == "add" for node in self.nodes
+            until(lambda: any(c["Active"] and c["Command"] == "dag/import" for node in self.nodes
                               for c in node.rpc("diag/cmds").json), "the upload has begun")
             meanwhile()
             yield b"\r\n--b--\r\n"

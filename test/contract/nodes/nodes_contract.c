@@ -25,6 +25,7 @@ struct fixture {
 	struct rig *rig;
 	struct arena *mem;
 	struct nodes *nodes;
+	struct nodes *local; /* the same, or NULL for another back end */
 	uint32_t peer;
 	struct node_link *link;
 };
@@ -44,7 +45,7 @@ static int start(void **state)
 	f->mem = arena_new();
 	f->nodes = hub_nodes(f->rig->servers[server].hub, f->mem);
 	if (strcmp(kind, "local") == 0)
-		f->nodes = nodes_local(f->rig->workers[0].worker, f->mem);
+		f->nodes = f->local = nodes_local(f->rig->workers[0].worker, f->mem);
 	f->link = nodes_link(f->nodes, f->peer, NODE_READ);
 	*state = f;
 	return f->link == NULL;
@@ -55,6 +56,7 @@ static int stop(void **state)
 	struct fixture *f = *state;
 
 	node_link_free(f->link);
+	nodes_local_close(f->local);
 	rig_free(f->rig);
 	scripted_kubo_stop(&f->kubo);
 	arena_free(f->mem);
