@@ -18,7 +18,7 @@ struct car_file {
 	bool can_restart;
 	struct car_position written;
 	struct cid first;
-	struct err failure; /* that no retry mends */
+	struct err failure; /* permanent, so it is not retried */
 
 	/* Of the current reply. */
 	struct car_blocks in;

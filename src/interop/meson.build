@@ -25,7 +25,8 @@ interop = declare_dependency(
     include_directories: inc, dependencies: interop_needs),
   include_directories: inc, dependencies: interop_needs)
 
-foreach t : ['car_blocks', 'cluster_pin_json', 'form_dag', 'list_reader', 'settings_json', 'tar', 'upload_body']
+foreach t : ['car_blocks', 'car_form', 'car_position', 'cluster_pin_json', 'form_dag', 'list_reader',
+  'quoted_printable', 'settings_json', 'tar', 'upload_body']
   test('interop/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [interop, cmocka]), suite: 'unit')
 endforeach
