@@ -477,9 +477,12 @@ static bool other_mode(const struct step *s, const struct copy *c)
 		(!copy_settled(c) || (!s->view->restored && !is_one_block(s))));
 }
 
+/* The node has the DAG or is fetching it, and holds the root block, which is all that is wanted. */
 static bool is_too_wide(const struct step *s, const struct copy *c)
 {
-	return copy_settled(c) && c->mode > s->mode && other_mode(s, c);
+	if (!copy_settled(c) && !copy_counts_for(c, PIN_DIRECT))
+		return false;
+	return c->mode > s->mode && other_mode(s, c);
 }
 
 /* That a rebalance put it there counts until it goes (demand.c). */

@@ -11,7 +11,7 @@
  *	          ^7 priority, > its worker is ahead, < behind, s stalled, u unreachable, r refused,
  *	          n no space, i invalid (each 5 times), 1 but only once, h but since a day,
  *	          R retried already, m moved there by a rebalance, L lost with its node,
- *	          x damaged
+ *	          x damaged, b its worker has seen the root block pinned, w the whole DAG
  *	plan      +3 a copy more, -3 given up, =3 written anew, >3 sent again, x3 row can go;
  *	          !2 pinned ones given up without an end, ?1 missing
  *
@@ -167,6 +167,9 @@ static const struct situation moving[] = {
 	{ "so is a stray", "1", "1 2", "1G 2P->", "+2" },
 	{ "and one on a dead peer, as lost", "1", "1 2x", "1G 2P-", "+2" },
 	{ "but not on a paused peer", "1", "1 2p", "1G 2P-", "" },
+	{ "unless it keeps a DAG for a direct request", "1d", "1 2p", "1Gd 2P-w", "+2" },
+	{ "a held root block stops fetching a DAG that nobody wants", "1d:c 1e", "1d", "1Esb",
+	  "=1 ?1" },
 	{ "back before the replacement is pinned: as it was", "2", "1 2 3", "1P 2P 3G", "-3" },
 	{ "back after that: three are pinned, two stay", "2", "1 2 3", "1P 2P 3P", "-3 !1" },
 	{ "back after it was given up: nothing to do but tell it", "2", "1 2 3", "1P-o 2P 3P",
@@ -489,6 +492,12 @@ static void parse_copy(struct scene *s, const char **p, struct arena *mem UNUSED
 		case 'x':
 			c->error = SLICE_LIT("damaged: block b is corrupt");
 			fails(c, FAILURE_OTHER);
+			break;
+		case 'b':
+			copy_set_holding(c, HOLDS_ROOT);
+			break;
+		case 'w':
+			copy_set_holding(c, HOLDS_DAG);
 			break;
 		default:
 			fail_msg("copy flag %s", *p - 1);
