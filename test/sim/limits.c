@@ -103,9 +103,13 @@ static bool is_free_of_quota(const struct truth *t)
 		    slice_eq(create->owner, SIM_OWNER_NAME(2)))
 			return true;
 	}
-	for (size_t i = 0; i < t->view.n_copies; i++)
-		if (t->view.copies[i].size > 4 * MB) /* it has been complete */
+	for (size_t i = 0; i < t->view.n_copies; i++) {
+		const struct copy *copy = &t->view.copies[i];
+
+		/* The DAG has been complete.  The fake Kubo gives a root block the size of its DAG. */
+		if (copy->size > 4 * MB && copy_stated_holding(copy) != HOLDS_ROOT)
 			return true;
+	}
 	return false;
 }
 
