@@ -79,6 +79,11 @@ struct server {
 	char url[300];
 };
 
+/* ---- listeners.c ---- */
+
+/* Starts all configured listeners, and sets s->url.  The API and the hub exist. */
+bool listeners_start(struct server *s, struct err *err) MUST_CHECK;
+
 /* ---- nodes.c ---- */
 
 /* Makes this process's own worker, with the configured nodes and those added at run time. */
