@@ -7,6 +7,7 @@
 #include "auth/bytes.h"
 #include "base/alloc.h"
 #include "base/buf.h"
+#include "base/fair_lru.h"
 #include "base/map.h"
 #include "dag/block_links.h"
 
@@ -24,16 +25,11 @@ struct link {
 };
 
 struct parent { /* a served block, below one root */
-	struct share *share;
-	TAILQ_ENTRY(parent) in_share; /* least recently used first */
+	struct fair_entry lru;
+	enum link_kind kind;
 	struct link_route route;
 	struct link *links;
-	size_t n_links, bytes;
-};
-
-struct share { /* of one owner */
-	TAILQ_HEAD(, parent) parents;
-	size_t bytes;
+	size_t n_links;
 };
 
 LIST_HEAD(bucket, link);
@@ -43,9 +39,8 @@ struct links {
 	size_t max_bytes, n_buckets;
 
 	pthread_mutex_t lock; /* guards what follows */
-	size_t bytes;
+	struct fair_lru lru;
 	struct map parents; /* by parent_tag() */
-	struct map shares;  /* by owner */
 	struct bucket *buckets;
 };
 
@@ -76,17 +71,9 @@ struct links *links_new(size_t max_bytes, uint64_t secret)
 
 static void remove_parent(struct links *links, struct parent *parent)
 {
-	struct share *share = parent->share;
-
 	for (size_t i = 0; i < parent->n_links; i++)
 		LIST_REMOVE(&parent->links[i], in_bucket);
-	TAILQ_REMOVE(&share->parents, parent, in_share);
-	share->bytes -= parent->bytes;
-	links->bytes -= parent->bytes;
-	if (TAILQ_EMPTY(&share->parents)) {
-		assert(share->bytes == 0);
-		map_remove(&links->shares, share);
-	}
+	fair_lru_remove(&links->lru, &parent->lru);
 	xfree(parent->links);
 	xfree(parent->route.at);
 	map_remove(&links->parents, parent);
@@ -98,9 +85,8 @@ void links_free(struct links *links)
 		return;
 	while (links->parents.n > 0)
 		remove_parent(links, map_first(&links->parents));
-	assert(links->bytes == 0);
 	map_free(&links->parents);
-	map_free(&links->shares);
+	fair_lru_free(&links->lru);
 	pthread_mutex_destroy(&links->lock);
 	xfree(links->buckets);
 	xfree(links);
@@ -126,10 +112,12 @@ static struct tag child_tag(const struct links *links, const struct cid *child)
 	return tag_of(links, cid_slice(&v1), SLICE_LIT(""));
 }
 
-static struct tag parent_tag(const struct links *links, struct link_route route)
+static struct tag parent_tag(const struct links *links, enum link_kind kind,
+			     struct link_route route)
 {
 	assert(route.n > 0);
-	return tag_of(links, cid_slice(&route.at[0]), cid_slice(&route.at[route.n - 1]));
+	return tag_of(links, kind == LINK_ROUTED ? cid_slice(&route.at[0]) : SLICE_LIT(""),
+		      cid_slice(&route.at[route.n - 1]));
 }
 
 static struct bucket *bucket_of(const struct links *links, struct tag child)
@@ -137,12 +125,15 @@ static struct bucket *bucket_of(const struct links *links, struct tag child)
 	return &links->buckets[child.words[0] % links->n_buckets];
 }
 
-static struct link *newest_link(const struct links *links, struct tag child, size_t skip)
+static struct link *newest_link(const struct links *links, enum link_kind kind, struct tag child,
+				size_t skip)
 {
 	struct link *link = LIST_FIRST(bucket_of(links, child));
 
-	while (link && (memcmp(&link->child, &child, sizeof(child)) != 0 || skip-- > 0))
-		link = LIST_NEXT(link, in_bucket);
+	for (; link; link = LIST_NEXT(link, in_bucket))
+		if (memcmp(&link->child, &child, sizeof(child)) == 0 &&
+		    link->parent->kind == kind && skip-- == 0)
+			break;
 	return link;
 }
 
@@ -161,27 +152,21 @@ static void add_child(void *children, const struct cid *child)
 	map_ensure(&c->tags, MAP_KEY(tag), 1);
 }
 
-static void insert_parent(struct links *links, struct slice owner, struct link_route route,
-			  const struct map *children)
+static void insert_parent(struct links *links, struct slice owner, enum link_kind kind,
+			  struct link_route route, const struct map *children)
 {
-	const struct tag tag = parent_tag(links, route);
+	const struct tag tag = parent_tag(links, kind, route);
 	const size_t route_bytes = route.n * sizeof(*route.at);
 	struct parent *parent = map_get(&links->parents, MAP_KEY(tag));
-	struct share *share;
 
 	if (parent)
 		remove_parent(links, parent);
-	share = map_ensure(&links->shares, owner, sizeof(*share));
-	if (share->bytes == 0)
-		TAILQ_INIT(&share->parents);
 	parent = map_ensure(&links->parents, MAP_KEY(tag), sizeof(*parent));
 	*parent = (struct parent){
-		.share = share,
+		.kind = kind,
 		.route = { .at = memcpy(xmalloc(route_bytes), route.at, route_bytes),
 			   .n = route.n },
 		.links = xcalloc(children->n, sizeof(struct link)),
-		.bytes = MAP_ENTRY_BYTES + sizeof(*parent) + route_bytes +
-			 children->n * sizeof(struct link),
 	};
 	for (const void *child = map_first(children); child; child = map_next(child)) {
 		struct link *link = &parent->links[parent->n_links++];
@@ -190,20 +175,9 @@ static void insert_parent(struct links *links, struct slice owner, struct link_r
 		link->parent = parent;
 		LIST_INSERT_HEAD(bucket_of(links, link->child), link, in_bucket);
 	}
-	TAILQ_INSERT_TAIL(&share->parents, parent, in_share);
-	share->bytes += parent->bytes;
-	links->bytes += parent->bytes;
-}
-
-static void evict_one(struct links *links)
-{
-	struct share *largest = map_first(&links->shares);
-
-	for (struct share *share = largest; share; share = map_next(share))
-		if (share->bytes > largest->bytes)
-			largest = share;
-	assert(largest);
-	remove_parent(links, TAILQ_FIRST(&largest->parents));
+	fair_lru_add(&links->lru, &parent->lru, owner,
+		     MAP_ENTRY_BYTES + sizeof(*parent) + route_bytes +
+			     children->n * sizeof(struct link));
 }
 
 void links_add(struct links *links, struct slice owner, struct link_route route, struct slice block)
@@ -214,9 +188,10 @@ void links_add(struct links *links, struct slice owner, struct link_route route,
 	if (block_links(&route.at[route.n - 1], block, add_child, &children) &&
 	    children.tags.n > 0) {
 		pthread_mutex_lock(&links->lock);
-		insert_parent(links, owner, route, &children.tags);
-		while (links->bytes > links->max_bytes)
-			evict_one(links);
+		insert_parent(links, owner, LINK_ROUTED, route, &children.tags);
+		while (links->lru.bytes > links->max_bytes)
+			remove_parent(links, CONTAINER_OF(fair_lru_victim(&links->lru),
+							  struct parent, lru));
 		pthread_mutex_unlock(&links->lock);
 	}
 	map_free(&children.tags);
@@ -224,19 +199,18 @@ void links_add(struct links *links, struct slice owner, struct link_route route,
 
 /* ---- finding ---- */
 
-bool links_find(struct links *links, const struct cid *child, size_t skip, struct arena *mem,
-		struct link_route *out)
+bool links_find(struct links *links, enum link_kind kind, const struct cid *child, size_t skip,
+		struct arena *mem, struct link_route *out)
 {
 	const struct tag tag = child_tag(links, child);
 	const struct link *link;
 
 	pthread_mutex_lock(&links->lock);
-	link = newest_link(links, tag, skip);
+	link = newest_link(links, kind, tag, skip);
 	if (link) {
 		struct parent *parent = link->parent;
 
-		TAILQ_REMOVE(&parent->share->parents, parent, in_share);
-		TAILQ_INSERT_TAIL(&parent->share->parents, parent, in_share);
+		fair_lru_touch(&parent->lru);
 		out->n = parent->route.n;
 		out->at = memcpy(arena_new_array(mem, struct cid, out->n), parent->route.at,
 				 out->n * sizeof(*out->at));
@@ -245,14 +219,21 @@ bool links_find(struct links *links, const struct cid *child, size_t skip, struc
 	return link != NULL;
 }
 
-void links_forget(struct links *links, struct link_route route)
+void links_detach(struct links *links, struct link_route route)
 {
-	const struct tag tag = parent_tag(links, route);
+	const struct tag tag = parent_tag(links, LINK_ROUTED, route);
+	const struct link_route block = { .at = &route.at[route.n - 1], .n = 1 };
+	struct map children = { 0 };
 	struct parent *parent;
 
 	pthread_mutex_lock(&links->lock);
 	parent = map_get(&links->parents, MAP_KEY(tag));
-	if (parent)
+	if (parent) {
+		for (size_t i = 0; i < parent->n_links; i++)
+			map_ensure(&children, MAP_KEY(parent->links[i].child), 1);
+		insert_parent(links, fair_lru_owner(&parent->lru), LINK_DETACHED, block, &children);
 		remove_parent(links, parent);
+	}
 	pthread_mutex_unlock(&links->lock);
+	map_free(&children);
 }

@@ -34,10 +34,15 @@ void links_free(struct links *links); /* NULL is fine */
 void links_add(struct links *links, struct slice owner, struct link_route route,
 	       struct slice block);
 
+enum link_kind {
+	LINK_ROUTED,
+	LINK_DETACHED, /* its route has ended, and is now only the block itself; another pin may contain that block */
+};
+
 /* The newest route to a block that links to `child`, after `skip` newer ones, in `mem`.  Either CID
  * version matches. */
-bool links_find(struct links *links, const struct cid *child, size_t skip, struct arena *mem,
-		struct link_route *out);
+bool links_find(struct links *links, enum link_kind kind, const struct cid *child, size_t skip,
+		struct arena *mem, struct link_route *out);
 
-/* Forgets the links of the last block of `route`, so that links_find() goes on to an older one. */
-void links_forget(struct links *links, struct link_route route);
+/* Makes the links of the last block of `route` LINK_DETACHED. */
+void links_detach(struct links *links, struct link_route route);

@@ -50,7 +50,7 @@ static uint32_t root_of(struct links *links, struct cid child)
 	struct link_route route;
 	uint32_t root = 0;
 
-	if (links_find(links, &child, 0, mem, &route))
+	if (links_find(links, LINK_ROUTED, &child, 0, mem, &route))
 		memcpy(&root, route.at[0].bytes + 4, sizeof(root));
 	return root;
 }
@@ -68,7 +68,7 @@ static void a_child_is_found_in_either_version_but_one_codec(void **state UNUSED
 	assert_int_equal(root_of(links, child), 0);
 }
 
-static void a_forgotten_route_uncovers_an_older_one(void **state UNUSED)
+static void a_detached_route_uncovers_an_older_one(void **state UNUSED)
 {
 	CLEANUP(links_free) struct links *links = links_new(ROOM, 1);
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -77,9 +77,9 @@ static void a_forgotten_route_uncovers_an_older_one(void **state UNUSED)
 	serve(links, "b", 4, 2, 3);
 	serve(links, "b", 4, 2, 3);
 	assert_int_equal(root_of(links, cid_of(3)), 4);
-	links_forget(links, route_of(4, 2, mem));
+	links_detach(links, route_of(4, 2, mem));
 	assert_int_equal(root_of(links, cid_of(3)), 1);
-	links_forget(links, route_of(1, 2, mem));
+	links_detach(links, route_of(1, 2, mem));
 	assert_int_equal(root_of(links, cid_of(3)), 0);
 }
 
@@ -131,7 +131,7 @@ static void random_use_never_invents_a_route(void **state UNUSED)
 
 			assert_true(found == 0 || found % 2 == block % 2);
 			if (rand_u64(&rand.base) % 4 == 0) {
-				links_forget(links, route_of(root, block, mem));
+				links_detach(links, route_of(root, block, mem));
 				assert_int_not_equal(root_of(links, cid_of(block + 100)), root);
 			} else {
 				serve(links, owners[root % 3], root, block, block + 100);
@@ -141,14 +141,31 @@ static void random_use_never_invents_a_route(void **state UNUSED)
 	}
 }
 
+static void a_detached_block_is_kept_once(void **state UNUSED)
+{
+	CLEANUP(links_free) struct links *links = links_new(ROOM, 1);
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct cid block = cid_of(2), child = cid_of(3);
+	struct link_route route;
+
+	for (uint32_t root = 10; root < 13; root++) {
+		serve(links, "a", root, 2, 3);
+		links_detach(links, route_of(root, 2, mem));
+	}
+	assert_true(links_find(links, LINK_DETACHED, &child, 0, mem, &route));
+	assert_true(route.n == 1 && cid_eq(route.at, &block));
+	assert_false(links_find(links, LINK_DETACHED, &child, 1, mem, &route));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_child_is_found_in_either_version_but_one_codec),
-		cmocka_unit_test(a_forgotten_route_uncovers_an_older_one),
+		cmocka_unit_test(a_detached_route_uncovers_an_older_one),
 		cmocka_unit_test(a_flood_evicts_only_the_unused_blocks_of_its_owner),
 		cmocka_unit_test(a_long_route_keeps_its_root_and_its_end),
 		cmocka_unit_test(random_use_never_invents_a_route),
+		cmocka_unit_test(a_detached_block_is_kept_once),
 	};
 
 	return cmocka_run_group_tests_name("content/links", tests, NULL, NULL);

@@ -55,6 +55,18 @@ class Children(Blocks):
                 self.assertEqual(self.block(cid).body, node.rpc("block/get", arg=cid).body)
             self.assertEqual(self.ask(f"/ipfs/{self.v1(cids[2])}?format=car").status, 200)
 
+    def test_unchanged_blocks_need_not_be_asked_for_again_after_an_update(self):
+        pin, (root, directory, file, leaf) = self.tree()
+        self.assertEqual(self.statuses(root, directory, file), [200] * 3)
+        top = self.fresh()
+        self.p.cli("get", pin["id"], "-o", str(top))
+        (top / "new").write_text("added")
+        updated = self.add(top, "--replace", pin["id"])
+        until(lambda: self.statuses(root, leaf) == [404, 404], "the old version is off the gateway")
+        self.assertEqual(self.statuses(updated["cid"], leaf, file), [200] * 3)
+        self.deny(directory)
+        self.assertEqual(self.statuses(leaf), [404])
+
     def test_a_block_at_a_path_makes_its_children_known(self):
         _, (root, directory, _, leaf) = self.tree()
         self.assertEqual(self.ask(f"/ipfs/{root}/dir/file", Accept="application/vnd.ipld.raw").status, 200)

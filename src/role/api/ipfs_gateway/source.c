@@ -4,7 +4,8 @@
 #include "dag/block_links.h"
 #include "role/api/ipfs_gateway/serving.h"
 
-#define ROUTES_TRIED    64 /* a route that fails is forgotten, so this is rarely reached */
+#define ROUTES_TRIED    64 /* a route that fails is detached, so this is rarely reached */
+#define DETACHED_TRIED  32 /* blocks, for one request */
 #define PAYERS_COMPARED 8  /* routes with a payer, of which the oldest is chosen */
 #define BLOCK_MAX       ((size_t)4 << 20) /* twice what Bitswap carries */
 
@@ -60,7 +61,16 @@ static bool is_better(const struct publication *p, const struct publication *tha
 	return than->payer.len == 0 || p->payer_since < than->payer_since;
 }
 
-static bool find_parent(struct serving *s, struct err *err)
+static void consider(struct serving *s, const struct publication *above, struct link_route route)
+{
+	if (is_better(above, &s->source)) {
+		s->source = *above;
+		s->route = route;
+	}
+}
+
+/* Sets s->source and s->route from the best route to a parent of `child`, if that is better. */
+static bool find_parent(struct serving *s, const struct cid *child, struct err *err)
 {
 	struct links *links = s->api->links;
 	size_t kept = 0, with_payer = 0;
@@ -69,20 +79,43 @@ static bool find_parent(struct serving *s, struct err *err)
 	for (unsigned i = 0; i < ROUTES_TRIED && with_payer < PAYERS_COMPARED; i++) {
 		struct publication above;
 
-		if (!links_find(links, &s->root, kept, s->req->mem, &route))
+		if (!links_find(links, LINK_ROUTED, child, kept, s->req->mem, &route))
 			break;
 		if (!check_route(s, route, &above, err))
 			return false;
 		if (above.holders.n == 0) {
-			links_forget(links, route);
+			links_detach(links, route);
 			continue;
 		}
 		kept++;
 		with_payer += above.payer.len > 0;
-		if (is_better(&above, &s->source)) {
-			s->source = above;
-			s->route = route;
-		}
+		consider(s, &above, route);
+	}
+	return true;
+}
+
+/* After an update, a client does not ask again for the blocks that have not changed.  Their old route has ended, but
+ * the new version links to them. */
+static bool find_detached_parent(struct serving *s, const struct cid *child, unsigned *tried,
+				 struct err *err)
+{
+	struct link_route parent;
+
+	for (size_t i = 0; s->route.n == 0 && *tried < DETACHED_TRIED; i++) {
+		bool denied = false;
+
+		if (!links_find(s->api->links, LINK_DETACHED, child, i, s->req->mem, &parent))
+			break;
+		++*tried;
+		if (!screen_cid(s, parent.at, &denied, err))
+			return false;
+		if (denied)
+			continue;
+		if (!find_parent(s, parent.at, err) ||
+		    !find_detached_parent(s, parent.at, tried, err))
+			return false;
+		if (s->route.n > 0)
+			s->route = link_route_extend(s->route, parent.at, s->req->mem);
 	}
 	return true;
 }
@@ -92,7 +125,9 @@ bool source_find(struct serving *s, struct err *err)
 	if (!published_find(s->api->published, &s->root, asks_for_root_block(s), s->req->mem,
 			    &s->source, err))
 		return false;
-	if (!suffices(&s->source) && !find_parent(s, err))
+	if (!suffices(&s->source) && !find_parent(s, &s->root, err))
+		return false;
+	if (!is_recursive(&s->source) && !find_detached_parent(s, &s->root, &(unsigned){ 0 }, err))
 		return false;
 	if (is_recursive(&s->source)) {
 		s->route = link_route_extend(s->route, &s->root, s->req->mem);
