@@ -503,7 +503,8 @@ const struct option_row option_rows[] = {
 	INT("gateway.max_per_client", gateway.max_per_client, "64", "1", "1024",
 	    "Connections, and running requests, of one IPv4 address or IPv6 /64 on this server."),
 	INT("gateway.requests_per_second", gateway.requests_per_second, "200", "0", "1000000",
-	    "Rate limit of one such client on this server, with a burst of two seconds. 0: none."),
+	    "Rate limit of one such client on this server, with a burst of two seconds. Further "
+	    "requests wait for up to 5 s. 0: none."),
 
 	INT("owner.replicas_min", owner.rf_min, "1", "-1", "100",
 	    "Default number of copies a pin needs to count as pinned; -1 means every node."),

@@ -138,6 +138,14 @@ class BehindNginx(Balanced, servers.Story):
             client.ipfs("get", "--timeout=100s", "-o", str(self.dir / name), cid)
         self.assertTrue((self.dir / "large.copy").read_bytes() == self.large.read_bytes())
         self.assertEqual(tree_of(self.dir / "site.copy"), tree_of(self.site))
+        many = self.dir / "many"
+        many.mkdir()
+        for n in range(3000):
+            (many / str(n)).write_text(f"file {n}")
+        client.ipfs("pin", "add", "--timeout=110s", self.add(many))
+        for member in self.members:
+            metrics = member.ask("GET", "/metrics").body.decode()
+            self.assertNotRegex(metrics, r'gateway_refused_total{reason="rate"} [1-9]')
         self.assertNotIn(self.node.id, client.ipfs("swarm", "peers"))
         self.assert_hidden_blocks_are_refused()
 

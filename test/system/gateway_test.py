@@ -547,7 +547,9 @@ class Configured(servers.Story):
         reply = ask("192.0.2.1")
         self.assertEqual((reply.status, reply.headers["Set-Cookie"]), (200, None))
         self.assertEqual(set(recorder.seen[0]), {"Host", "User-Agent", "X-Forwarded-Host", "Cache-Control", "Range"})
-        until(lambda: ask("192.0.2.1").status == 429, "the client is limited", every=0)
+        self.assertEqual([ask("192.0.2.1").status for _ in range(2)], [200] * 2, "a request over the rate waits")
+        with concurrent.futures.ThreadPoolExecutor(30) as pool:
+            self.assertEqual({reply.status for reply in pool.map(ask, ["192.0.2.1"] * 30)}, {200, 429})
         self.assertEqual([ask(f"192.0.2.{n}").status for n in range(2, 6)], [200] * 4)
         self.assertTrue(any("Cache-Control" not in headers for headers in recorder.seen))  # it was just served
         self.await_counted(p, 'content_node_failures_total{via="gateway"}', 'gateway_refused_total{reason="rate"}')

@@ -113,7 +113,7 @@ api = declare_dependency(
 
 foreach t : ['bulk_pace',
     'ipfs_gateway/page_links', 'ipfs_gateway/redirects',
-    'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'router',
+    'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'rate', 'router',
   'slot_wait']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')

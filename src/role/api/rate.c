@@ -60,7 +60,7 @@ void rate_set_servers(struct rate *rate, unsigned n)
 }
 
 static bool ask(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
-		bool take, struct rate_answer *out)
+		bool take, int64_t max_wait_us, struct rate_answer *out)
 {
 	unsigned servers = atomic_load(&rate->servers);
 	uint32_t per_s = servers > 1 ? (all_per_s - 1) / servers + 1 : all_per_s;
@@ -76,7 +76,7 @@ static bool ask(struct rate *rate, struct slice owner, uint32_t all_per_s, int64
 	if (b->level_us > full_us)
 		b->level_us = full_us;
 	b->at_us = mono_us;
-	taken = b->level_us >= token_us;
+	taken = b->level_us + max_wait_us >= token_us;
 	if (taken && take)
 		b->level_us -= token_us;
 	*out = (struct rate_answer){
@@ -85,6 +85,10 @@ static bool ask(struct rate *rate, struct slice owner, uint32_t all_per_s, int64
 		.full_us = full_us - b->level_us,
 		.retry_us = b->level_us < token_us ? token_us - b->level_us : 0,
 	};
+	if (b->level_us < 0) {
+		out->remaining = 0;
+		out->wait_us = -b->level_us;
+	}
 	pthread_mutex_unlock(&rate->lock);
 	return taken;
 }
@@ -93,11 +97,17 @@ bool rate_allows(struct rate *rate, struct slice owner, uint32_t all_per_s, int6
 {
 	struct rate_answer ignored;
 
-	return ask(rate, owner, all_per_s, mono_us, false, &ignored);
+	return ask(rate, owner, all_per_s, mono_us, false, 0, &ignored);
 }
 
 bool rate_take(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
 	       struct rate_answer *out)
 {
-	return ask(rate, owner, all_per_s, mono_us, true, out);
+	return ask(rate, owner, all_per_s, mono_us, true, 0, out);
+}
+
+bool rate_reserve(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
+		  int64_t max_wait_us, struct rate_answer *out)
+{
+	return ask(rate, owner, all_per_s, mono_us, true, max_wait_us, out);
 }

@@ -21,6 +21,7 @@ struct rate_answer {        /* for the X-RateLimit headers */
 	uint32_t remaining; /* what is left now */
 	int64_t full_us;    /* from now until the bucket is full again */
 	int64_t retry_us;   /* from now until one more is allowed; 0: it is */
+	int64_t wait_us;    /* from now until the turn that rate_reserve() has taken */
 };
 
 /* Divides every limit among `n` servers, rounding up. */
@@ -32,3 +33,7 @@ bool rate_allows(struct rate *rate, struct slice owner, uint32_t all_per_s, int6
 /* Takes one of `all_per_s` (> 0) requests a second of `owner`; false: none is left. */
 bool rate_take(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
 	       struct rate_answer *out);
+
+/* The same, but it also takes a turn that is up to `max_wait_us` away. */
+bool rate_reserve(struct rate *rate, struct slice owner, uint32_t all_per_s, int64_t mono_us,
+		  int64_t max_wait_us, struct rate_answer *out);

@@ -4,6 +4,9 @@
 
 #define PROBE_CID "bafkqaaa"
 
+/* Kubo pauses for a minute after a 429, and gives up on a reply after 10 s. */
+#define RATE_WAIT_US (5 * US_PER_S)
+
 static void reply_failure(struct serving *s, const struct err *err)
 {
 	log_err(LOG_WARN, err, "gateway");
@@ -109,14 +112,13 @@ static struct slice client_of(const struct serving *s)
 			  SLICE_OF(ip.bytes, memcmp(ip.bytes, mapped, sizeof(mapped)) ? 8 : 16));
 }
 
-static bool within_rate(const struct serving *s, struct slice client)
+static bool take_turn(const struct serving *s, struct rate_answer *turn)
 {
 	const struct api_options *o = &s->api->options;
-	struct rate_answer answer;
 
 	return o->gateway.requests_per_s == 0 ||
-	       rate_take(s->api->gateway_rate, client, o->gateway.requests_per_s,
-			 clock_mono_us(o->clock), &answer);
+	       rate_reserve(s->api->gateway_rate, s->client, o->gateway.requests_per_s,
+			    clock_mono_us(o->clock), RATE_WAIT_US, turn);
 }
 
 /* The host that the client has asked for. */
@@ -135,7 +137,7 @@ static struct slice host_of(const struct serving *s)
 
 /* Makes the target a path of the site if the host is a followed domain.  That holds for /ipfs/ too,
  * or any tenant's page could run in the site's origin. */
-static bool find_site(struct serving *s, bool *named, struct err *err)
+static bool find_site(struct serving *s, struct err *err)
 {
 	struct ipns_name domain;
 	bool followed;
@@ -145,7 +147,7 @@ static bool find_site(struct serving *s, bool *named, struct err *err)
 	if (!published_domain(s->api->published, &domain, &followed, err))
 		return false;
 	if (followed)
-		*named = gateway_target_set_site(&s->target, s->req->path, s->req->mem);
+		s->has_target = gateway_target_set_site(&s->target, s->req->path, s->req->mem);
 	return true;
 }
 
@@ -220,7 +222,7 @@ static void make_request(struct serving *s, const char *label)
 	r->headers = arena_copy(mem, buf_slice(&text));
 }
 
-static bool serve_target(struct serving *s, struct slice client, struct err *err)
+static bool serve_target(struct serving *s, struct err *err)
 {
 	static const struct relay_ops ops = { begin, refuse, read_piece, close_forward };
 	struct published_version version = { 0 };
@@ -261,7 +263,7 @@ static bool serve_target(struct serving *s, struct slice client, struct err *err
 				.ctx = s,
 				.traffic = TRAFFIC_GATEWAY,
 				.payer = s->target.is_name ? version.follower : s->source.payer };
-	relay_run(&s->relay, client);
+	relay_run(&s->relay, s->client);
 	return true;
 }
 
@@ -276,33 +278,52 @@ static bool reply_health(struct serving *s)
 
 static bool serve(struct serving *s, struct err *err)
 {
-	const struct api_options *o = &s->api->options;
-	const struct slice client = client_of(s), path = s->req->path;
-	bool named =
-		gateway_target_parse(host_of(s), path, o->gateway.domain, s->req->mem, &s->target);
-
-	if (!named && (slice_eq_str(path, "/healthz") || slice_eq_str(path, "/readyz")))
-		return reply_health(s);
-	if (!within_rate(s, client))
-		return serving_refuse(s, GATEWAY_RATE, 429, "Rate limit exceeded. Retry in 1 s.");
 	if (s->req->method != METHOD_GET && s->req->method != METHOD_HEAD)
 		return serving_methods(s);
-	if (!readiness_admit(o->readiness, s->res))
+	if (!readiness_admit(s->api->options.readiness, s->res))
 		return serving_text(s, 503,
 				    "The gateway cannot answer now: " READINESS_NO_DATABASE ".");
-	if (!find_site(s, &named, err))
+	if (!find_site(s, err))
 		return false;
-	return named ? serve_target(s, client, err) : serving_not_found(s);
+	return s->has_target ? serve_target(s, err) : serving_not_found(s);
+}
+
+static void refuse_for_rate(struct serving *s)
+{
+	serving_refuse(s, GATEWAY_RATE, 429, "Rate limit exceeded. Retry in 1 s.");
+}
+
+/* A client that has only closed its own direction must not skip its wait. */
+static void serve_in_turn(void *serving, struct http_request *req UNUSED,
+			  struct http_response *res UNUSED, enum http_wake why)
+{
+	struct err err = { 0 };
+
+	if (why == HTTP_GONE)
+		refuse_for_rate(serving);
+	else if (!serve(serving, &err))
+		reply_failure(serving, &err);
 }
 
 static void handle(void *api, struct http_request *req, struct http_response *res)
 {
 	struct serving *s = arena_new_of(req->mem, struct serving);
-	struct err err = { 0 };
+	struct rate_answer turn = { 0 };
 
 	*s = (struct serving){ .api = api, .req = req, .res = res };
-	if (!serve(s, &err))
-		reply_failure(s, &err);
+	s->client = client_of(s);
+	s->has_target = gateway_target_parse(host_of(s), req->path, s->api->options.gateway.domain,
+					     req->mem, &s->target);
+	if (!s->has_target &&
+	    (slice_eq_str(req->path, "/healthz") || slice_eq_str(req->path, "/readyz")))
+		reply_health(s);
+	else if (!take_turn(s, &turn))
+		refuse_for_rate(s);
+	else if (turn.wait_us >= US_PER_MS)
+		http_token_release(http_response_wait(res, (unsigned)(turn.wait_us / US_PER_MS),
+						      serve_in_turn, s));
+	else
+		serve_in_turn(s, req, res, HTTP_TIME_UP);
 }
 
 static enum http_way way(void *api UNUSED, struct http_request *req UNUSED)

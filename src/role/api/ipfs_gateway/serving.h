@@ -13,8 +13,10 @@ struct serving { /* in the arena of its request */
 	struct api *api;
 	struct http_request *req;
 	struct http_response *res;
+	struct slice client; /* for its limits */
 
 	/* What is asked for. */
+	bool has_target; /* the request names a root */
 	struct gateway_target target;
 	enum gateway_format format;
 	struct ipns_name name; /* if the target is one */
