@@ -53,6 +53,7 @@ cli = declare_dependency(
     'cmd/cmd_add.c',
     'local_dag.c',
     'save_car.c',
+    'redirects_note.c',
     'upload_delta.c',
     'upload_files.c',
     'upload_form.c',

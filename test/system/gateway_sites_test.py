@@ -72,6 +72,37 @@ class Sites(Following):
         headers = {name.replace("_", "-"): value for name, value in headers.items()}
         return servers.ask(self.port, method, path, None, {"Host": host, **headers})
 
+    def test_an_exported_site_finds_its_pages(self):
+        names = ["about.html", "blog.html", "blog/post.html", "both.html", "both/index.html", "a ?#%.html",
+                 "moved.html", "404.html", "files/clip.ts", "files/clip.webm"]
+        root = self.store({name: f"<p>{name}".encode() for name in names} | {"_redirects": b"# CR\r/moved /about\r"})
+        self.p.cli("pin", "add", root, "--wait")
+        host = f"{root}.ipfs.gw.test"
+        for path, status, name in (("/about?x=1", 200, "about"), ("/blog", 200, "blog"), ("/blog/", 200, "blog"),
+                                   ("/blog/post", 200, "blog/post"), ("/both/", 200, "both/index"),
+                                   ("/a%20%3F%23%25", 200, "a ?#%"), ("/no/such", 404, "404")):
+            with self.subTest(path):
+                reply, head = self.get(host, path), self.get(host, path, "HEAD")
+                self.assertEqual((reply.status, reply.body), (status, f"<p>{name}.html".encode()))
+                self.assertEqual((head.status, head.headers["Content-Length"]), (status, str(len(reply.body))))
+        locations = [self.get(host, path).headers["Location"] for path in ("/moved", "/both")]
+        self.assertEqual(locations, ["/about", "/both/"])
+        self.assertIn(b"clip.webm", self.get(host, "/files/").body)
+        types = [self.get(host, f"/files/clip.{end}").headers["Content-Type"] for end in ("ts", "webm")]
+        self.assertEqual(types, ["video/mp2t", "video/webm"])
+        for other, path in ((host, "/about?format=raw"), (host, "/about?format=car"), ("a", f"/ipfs/{root}/about")):
+            self.assertNotIn(b"<p>", self.get(other, path).body)
+        for name, path in (("about", "/about"), ("404", "/no/such")):
+            self.p.cli("deny", "add", servers.cid_of(f"<p>{name}.html".encode()))
+            self.assertEqual(self.get(host, path).status, 410)
+
+    def test_an_upload_names_the_bad_line_of_its_redirects(self):
+        site = self.dir / "checked"
+        site.mkdir()
+        for rules, warning in ((b"/a /b\n/c /d 301!\n", "line 2: forced rules"), (b"#\r/a /b", "line 1 ends with CR")):
+            (site / "_redirects").write_bytes(rules)
+            self.assertIn(f"_redirects: {warning}", self.p.cli("add", "-r", str(site)).stderr)
+
     def test_a_name_outlasts_damage_to_its_only_version(self):
         name, photo = self.new_name(), os.urandom(100)
         root = self.publish(name, self.store({"index.html": INDEX, "photo": photo}))

@@ -12,6 +12,7 @@
 #include "cli/cmd/pin_replace.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
+#include "cli/redirects_note.h"
 #include "cli/table.h"
 #include "cli/upload_delta.h"
 #include "cli/upload_form.h"
@@ -215,6 +216,7 @@ static bool list_files(const struct adding *a, struct upload *u, struct err *err
 	for (size_t i = 0; i < u->n; i++)
 		if (!upload_files_add(&u->files, u->paths[i], u->names ? u->names[i] : NULL, err))
 			return false;
+	redirects_note_local(&u->files, is_given(a->in, "wrap"));
 	if (u->paths + u->n == a->in->args + a->in->n_args) /* before the last form is sent */
 		note_unused_rules(a, u->files.mem);
 	return true;

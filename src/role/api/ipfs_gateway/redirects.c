@@ -23,7 +23,19 @@ static struct slice after(struct slice text, size_t n)
 
 static bool is_blank(uint8_t c)
 {
-	return c == ' ' || c == '\t' || c == '\r';
+	return c == ' ' || c == '\t';
+}
+
+/* A line ends with LF, CRLF or CR. */
+static struct slice take_line(struct slice *file)
+{
+	struct slice line = SLICE_OF(file->ptr, 0);
+
+	while (line.len < file->len && file->ptr[line.len] != '\r' && file->ptr[line.len] != '\n')
+		line.len++;
+	*file = after(*file, line.len);
+	*file = after(*file, slice_starts_with(*file, "\r\n") ? 2 : file->len > 0);
+	return line;
 }
 
 /* Empty at the end of the line. */
@@ -209,7 +221,7 @@ bool redirects_match(struct slice file, struct slice path, struct arena *mem, st
 	for (unsigned line = 1; file.len > 0; line++) {
 		struct rule rule;
 
-		if (!parse_rule(slice_cut(&file, '\n'), &rule, err))
+		if (!parse_rule(take_line(&file), &rule, err))
 			return err_wrap(err, "line %u", line);
 		if (out->status != 0 || rule.from.len == 0)
 			continue;
@@ -220,4 +232,14 @@ bool redirects_match(struct slice file, struct slice path, struct arena *mem, st
 			return err_wrap(err, "line %u", line);
 	}
 	return true;
+}
+
+unsigned redirects_lone_cr(struct slice file)
+{
+	for (unsigned line = 1; file.len > 0; line++) {
+		take_line(&file);
+		if (file.len > 0 && file.ptr[-1] == '\r')
+			return line;
+	}
+	return 0;
 }

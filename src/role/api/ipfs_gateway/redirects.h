@@ -21,3 +21,6 @@ struct redirect {
  * of a malformed rule, wherever it is in the file. */
 bool redirects_match(struct slice file, struct slice path, struct arena *mem, struct redirect *out,
 		     struct err *err) MUST_CHECK;
+
+/* The first line that only a CR separates from the next, or 0.  Kubo's gateway reads the two as one line. */
+unsigned redirects_lone_cr(struct slice file);

@@ -26,6 +26,7 @@ static void the_first_matching_rule_decides(void **state UNUSED)
 		const char *file, *path, *found;
 	} rows[] = {
 		{ "", "/a", "none" },
+		{ "# rules\r/x /y\r/a /b\r", "/a", "301 /b" },
 		{ "\xef\xbb\xbf/a\t/b\r\n", "/a", "301 /b" },
 		{ " # /a /x\n\n/a/ /b 302\n/a /c", "/a", "302 /b" },
 		{ "/a /b", "/a/c", "none" },
@@ -89,12 +90,19 @@ static void a_splat_keeps_any_path_and_stays_on_the_site(void **state UNUSED)
 	}
 }
 
+static void a_lone_cr_is_found(void **state UNUSED)
+{
+	assert_int_equal(redirects_lone_cr(SLICE_LIT("/a /b\r\n/c /d\r")), 0);
+	assert_int_equal(redirects_lone_cr(SLICE_LIT("/a /b\r\n#\r/c /d")), 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_first_matching_rule_decides),
 		cmocka_unit_test(a_target_cannot_grow_without_bound),
 		cmocka_unit_test(a_splat_keeps_any_path_and_stays_on_the_site),
+		cmocka_unit_test(a_lone_cr_is_found),
 	};
 
 	return cmocka_run_group_tests_name("role/api/ipfs_gateway/redirects", tests, NULL, NULL);

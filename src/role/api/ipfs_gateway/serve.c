@@ -47,7 +47,7 @@ static bool reply_from_node(struct serving *s, struct err *err)
 		return serving_not_found(s);
 	if (!source_forward(s, err))
 		return serving_bad_gateway(s, err);
-	if (!site_apply_redirects(s, &replied, err))
+	if (!site_apply_rules(s, &replied, err))
 		return false;
 	if (replied)
 		return true;

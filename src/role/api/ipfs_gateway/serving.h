@@ -95,9 +95,9 @@ bool screen_reply(struct serving *s, enum screening *out, struct err *err) MUST_
 
 /* ---- site.c: what a website needs beyond its files ---- */
 
-/* If the node has not found the path, applies the site's _redirects.  Then either *replied is set, or
- * s->forward has the reply to pass on. */
-bool site_apply_redirects(struct serving *s, bool *replied, struct err *err) MUST_CHECK;
+/* If the node has no page for the path, tries the site's _redirects, PATH.html and 404.html.  Then either *replied is
+ * set, or s->forward has the reply to pass on. */
+bool site_apply_rules(struct serving *s, bool *replied, struct err *err) MUST_CHECK;
 
 /* Sets s->page_links up for the node's reply. */
 void site_correct_links(struct serving *s);

@@ -1,8 +1,10 @@
 /*
- * What a website needs beyond its files: the rules of its _redirects, and listings with working links.
+ * What a website needs beyond its files: the rules of its _redirects, PATH.html, 404.html, and listings with working links.
  *
  * Kubo is kept from applying _redirects itself, because a rule there can name any other CID.
  */
+#include "base/percent.h"
+#include "content/dag_path.h"
 #include "role/api/ipfs_gateway/redirects.h"
 #include "role/api/ipfs_gateway/serving.h"
 
@@ -70,17 +72,12 @@ static bool forward_rewritten(struct serving *s, struct redirect rule)
 	return true;
 }
 
-bool site_apply_redirects(struct serving *s, bool *replied, struct err *err)
+static bool apply_redirects(struct serving *s, bool *matched, bool *replied, struct err *err)
 {
 	CLEANUP(buf_free) struct buf file = { 0 };
 	struct redirect rule;
 	struct err why;
 
-	*replied = false;
-	if (s->forward.head.status != 404 || s->format != FORMAT_WEB)
-		return true;
-	if (!gateway_target_has_origin(&s->target))
-		return true;
 	if (!precheck_holder(&s->forward.failover, &s->root, SLICE_LIT("/_redirects"),
 			     (struct precheck){ .scope = PRECHECK_PAGE }, &why)) {
 		*replied = serving_bad_gateway(s, &why);
@@ -98,6 +95,88 @@ bool site_apply_redirects(struct serving *s, bool *replied, struct err *err)
 	} else if (rule.status != 0) {
 		*replied = !forward_rewritten(s, rule);
 	}
+	*matched = rule.status != 0;
+	return true;
+}
+
+/* ---- pages in place of a path ---- */
+
+static struct slice path_with(const struct serving *s, const char *suffix)
+{
+	return slice_str(
+		arena_printf(s->req->mem, "%.*s%s", SLICE_FMT(s->target.dag_path), suffix));
+}
+
+/* If the node fails, this sets *replied and returns false. */
+static bool exists(struct serving *s, struct slice path, bool *replied)
+{
+	struct cid found;
+	struct err why;
+
+	if (*replied || path.len > DAG_PATH_MAX)
+		return false;
+	if (forward_resolve(&s->forward, s->request.root, path, s->req->mem, &found, &why))
+		return found.len > 0;
+	if (why.code == ERR_INVALID) /* the path leads through a file or a missing block */
+		return false;
+	failover_blame(&s->forward.failover, &why);
+	*replied = serving_text(s, 502, "Bad gateway: the node did not answer.");
+	return false;
+}
+
+/* False: replied to. */
+static bool forward_page(struct serving *s, struct slice path, unsigned status)
+{
+	CLEANUP(buf_free) struct buf to = { 0 };
+
+	for (slice_cut(&path, '/'); path.len > 0;) {
+		buf_add_byte(&to, '/');
+		percent_add(&to, slice_cut(&path, '/'), PERCENT_KEEP_UNRESERVED);
+	}
+	return forward_rewritten(
+		s, (struct redirect){ .status = status,
+				      .to = arena_copy(s->req->mem, buf_slice(&to)) });
+}
+
+/* The reply to HEAD has no Etag for a listing. */
+static bool is_listing(const struct gateway_head *head)
+{
+	return gateway_reply_is_generated(head) ||
+	       (head->status == 200 && !gateway_head_get(head, "Etag"));
+}
+
+/* Kubo redirects a directory without a final slash, whether or not it has an index.html. */
+static bool prefers_html_file(struct serving *s, bool *replied)
+{
+	const struct gateway_head *head = &s->forward.head;
+
+	if (s->target.dag_path.len == 0)
+		return false;
+	if (head->status != 404 && head->status != 301 && !is_listing(head))
+		return false;
+	if (!exists(s, path_with(s, ".html"), replied))
+		return false;
+	return head->status != 301 ||
+	       (!exists(s, path_with(s, "/index.html"), replied) && !*replied);
+}
+
+bool site_apply_rules(struct serving *s, bool *replied, struct err *err)
+{
+	const bool is_missing = s->forward.head.status == 404;
+	const struct slice error_page = SLICE_LIT("/404.html");
+	bool matched = false;
+
+	*replied = false;
+	if (s->format != FORMAT_WEB || !gateway_target_has_origin(&s->target))
+		return true;
+	if (is_missing && !apply_redirects(s, &matched, replied, err))
+		return false;
+	if (matched)
+		return true;
+	if (prefers_html_file(s, replied))
+		*replied = !forward_page(s, path_with(s, ".html"), 200);
+	else if (is_missing && exists(s, error_page, replied))
+		*replied = !forward_page(s, error_page, 404);
 	return true;
 }
 

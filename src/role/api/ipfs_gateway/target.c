@@ -348,6 +348,17 @@ static struct slice uri_below_name(struct slice uri, struct slice name, struct a
 				      SLICE_FMT(SLICE_OF(uri.ptr + path_at, uri.len - path_at))));
 }
 
+/* Kubo takes these types from Go and from its system, and browsers then play no video. */
+static struct slice corrected_type(struct slice type, struct slice path)
+{
+	if (slice_starts_with(type, "text/vnd.trolltech.linguist") ||
+	    slice_starts_with(type, "text/vnd.qt.linguist"))
+		return SLICE_LIT("video/mp2t");
+	if (slice_eq_str(type, "audio/webm") && !slice_ends_with(path, ".weba"))
+		return SLICE_LIT("video/webm");
+	return type;
+}
+
 void gateway_reply_head(const struct gateway_head *head, const struct gateway_target *target,
 			const char *root, struct arena *mem, struct http_response *res)
 {
@@ -369,6 +380,8 @@ void gateway_reply_head(const struct gateway_head *head, const struct gateway_ta
 			value = below_name(value, root, target->root, mem);
 		if (target->is_name && http_name_is(name, "Ipfs-Uri"))
 			value = uri_below_name(value, target->root, mem);
+		if (http_name_is(name, "Content-Type"))
+			value = corrected_type(value, target->dag_path);
 		http_response_header(res, (const char *)arena_copy(mem, name).ptr, value);
 	}
 	if (target->is_name)
