@@ -6,6 +6,7 @@
 struct cid_ref {
 	struct slice cid;  /* not validated; the whole text if it has none of the known forms */
 	struct slice path; /* below the CID, without a leading slash; empty for the root */
+	bool is_url;       /* so `path` is percent-encoded */
 };
 
 /* Splits CID, CID/PATH, /ipfs/CID, ipfs://CID, https://HOST/ipfs/CID or https://CID.ipfs.HOST.  A

@@ -45,6 +45,7 @@ model = declare_dependency(
 foreach t : [
   'casefold',
   'cid',
+  'cid_ref',
   'cluster_pin',
   'copy',
   'copy_status',

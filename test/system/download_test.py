@@ -67,6 +67,15 @@ class Basics(Downloads):
             )
             self.assertIn("style.css", self.p.cli("ls", f"{pin['id']}/style.css").stdout)
 
+    def test_only_a_url_has_a_query_and_escapes(self):
+        top = self.fresh()
+        top.mkdir()
+        for name in ("C", "C#", "é", "%C3%A9"):
+            (top / name).write_text(name)
+        cid = self.add(top)["cid"]
+        refs = (f"{cid}/C#", f"{cid}/%C3%A9", f"https://gw.test/ipfs/{cid}/%C3%A9?download=true")
+        self.assertEqual([self.p.cli("cat", ref).stdout for ref in refs], ["C#", "%C3%A9", "é"])
+
     def test_ranges_and_headers(self):
         data = os.urandom(600_000)
         pin = self.add(self.file(data), "--zone", "remote", "--name", 'dir/a "b".html')

@@ -7,6 +7,7 @@
 #include "model/cid_ref.h"
 #include "model/pin.h"
 #include "model/utf8.h"
+#include "net/url.h"
 
 #define IDS_MAX  10 /* that are listed to choose from */
 #define PAGE_MAX 1000
@@ -306,7 +307,12 @@ enum exit_code pin_ref_with_path(struct client *client, const char *text, const 
 	if (pin_ref_is_id(*id))
 		return EXIT_DONE;
 	if (is_cid(ref.cid)) {
-		*path = (const char *)arena_copy(mem, ref.path).ptr;
+		struct slice decoded;
+
+		/* Browsers leave a % alone that starts no escape. */
+		if (!ref.is_url || !url_decode(mem, ref.path, &decoded, &(struct err){ 0 }))
+			decoded = ref.path;
+		*path = (const char *)arena_copy(mem, decoded).ptr;
 		return by_cid(client, (const char *)arena_copy(mem, ref.cid).ptr, TO_READ, id,
 			      NULL);
 	}
