@@ -12,6 +12,7 @@ content = declare_dependency(
     'download_entries.c',
     'download_kubo.c',
     'download_walk.c',
+    'fair_cache.c',
     'forward.c',
     'holders.c',
     'import_settings.c',
@@ -36,6 +37,7 @@ content = declare_dependency(
   include_directories: inc, dependencies: content_needs)
 
 test('content/byte_range', executable('byte_range_test', 'byte_range_test.c', dependencies: [content, cmocka]), suite: 'unit')
+test('content/fair_cache', executable('fair_cache_test', 'fair_cache_test.c', dependencies: [content, cmocka]), suite: 'unit')
 test('content/holders', executable('holders_test', 'holders_test.c', dependencies: [content, cmocka]), suite: 'unit')
 test('content/links', executable('links_test', 'links_test.c', dependencies: [content, cmocka]), suite: 'unit')
 test('content/traffic_meter', executable('traffic_meter_test', 'traffic_meter_test.c',
