@@ -85,6 +85,7 @@ enum metric {
 	METRIC_GATEWAY_REQUESTS, /* http status class */
 	METRIC_GATEWAY_REFUSED,  /* reason */
 	METRIC_GATEWAY_SECONDS,
+	METRIC_GATEWAY_CACHE_HITS,
 	METRIC_TRACE_SPANS,      /* result */
 	METRIC_FOLLOW_CHECKS,    /* result */
 	METRIC_ACCESS_DECISIONS, /* result */

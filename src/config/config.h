@@ -161,6 +161,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	struct {
 		const char *listen, *domain, *public_url;
 		int64_t max_concurrent, max_per_client, requests_per_second;
+		uint64_t cache;
 		int serve;      /* enum gateway_serve */
 		int by_default; /* enum gateway_switch */
 		bool forwarded_host;

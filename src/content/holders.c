@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "kubo/classify.h"
 #include "service/node_checks.h"
+#include "service/scrub_state.h"
 #include "store/fallback.h"
 
 #define LOAD_SLOTS      1024 /* peers that share one are only balanced less well */
@@ -132,7 +133,8 @@ static struct node_load *load_of(struct node_loads *loads, uint32_t peer_no)
 	return &loads->at[peer_no % LOAD_SLOTS];
 }
 
-/* Whether the last check of the node's setup has found HashOnRead.  A failure to read that means no. */
+/* Whether the last check of the node's setup has found HashOnRead, and no worker has seen the running daemon without it.
+ * A failure to read that means no. */
 static bool checks_hashes(struct node_loads *loads, uint32_t peer_no)
 {
 	const uint32_t period = (uint32_t)(clock_mono_us(loads->clock) / CHECKS_US);
@@ -141,6 +143,7 @@ static bool checks_hashes(struct node_loads *loads, uint32_t peer_no)
 	struct node_load *load = load_of(loads, peer_no);
 	const uint64_t known = load->checks;
 	enum node_verdict verdict;
+	struct scrub_state state;
 	struct err ignored;
 	bool checks;
 
@@ -150,6 +153,8 @@ static bool checks_hashes(struct node_loads *loads, uint32_t peer_no)
 		tag | (known >> 32 == peer_no && known & 1); /* others need not read it too */
 	checks = node_verdict_read(&docs, peer_no, NODE_CHECK_HASH_ON_READ, &verdict, &ignored) &&
 		 verdict == VERDICT_OK;
+	checks = checks && scrub_state_load(&docs, peer_no, &state, &ignored) &&
+		 state.unhashed_at == 0;
 	load->checks = tag | checks;
 	return checks;
 }

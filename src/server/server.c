@@ -448,6 +448,7 @@ static void make_api(struct server *s)
 			     .public_url = c->gateway.public_url,
 			     .slots = { (unsigned)c->gateway.max_concurrent,
 					(unsigned)c->gateway.max_per_client, WAITING_PER_OWNER },
+			     .cache_bytes = (size_t)c->gateway.cache,
 			     .requests_per_s = (uint32_t)c->gateway.requests_per_second,
 			     .listens = *c->gateway.listen != '\0',
 			     .serves_stored = c->gateway.serve == GATEWAY_SERVES_STORED,

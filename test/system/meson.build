@@ -255,6 +255,7 @@ foreach name, t : {
   'gateway': ['gateway_test.py', ['Serving', 'Configured'], ['once']],
   'gateway_blocks': ['gateway_blocks_test.py', ['Children', 'Stored', 'ManyNodes'], ['once', 'more']],
   'gateway_sites': ['gateway_sites_test.py', ['Sites'], ['once', 'more']],
+  'gateway_cache': ['gateway_cache_test.py', ['Cache'], ['more']],
   'gateway_default': ['gateway_default_test.py', [], []],
   'traffic': ['traffic_test.py', ['Metering'], ['once']],
   'traffic_servers': ['traffic_test.py', ['Servers'], ['once', 'more']],

@@ -90,6 +90,7 @@ struct api_billing {
 struct api_gateway {
 	const char *domain, *public_url; /* "": none */
 	struct slot_limits slots;        /* by client */
+	size_t cache_bytes;              /* 0: no replies are cached */
 	uint32_t requests_per_s;         /* of one client; 0: no limit */
 	bool listens;                    /* this server has gateway.listen */
 	bool serves_stored;  /* any block that a node stores, not only what pins reach */

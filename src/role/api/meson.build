@@ -34,6 +34,7 @@ api = declare_dependency(
     'ipfs_gateway/page_links.c',
     'ipfs_gateway/redirects.c',
     'ipfs_gateway/replies.c',
+    'ipfs_gateway/reply_cache.c',
     'ipfs_gateway/screen.c',
     'ipfs_gateway/serve.c',
     'ipfs_gateway/site.c',

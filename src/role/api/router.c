@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "content/fair_cache.h"
 #include "content/links.h"
 #include "content/published.h"
 #include "content/stored.h"
@@ -54,6 +55,7 @@ struct api *api_new(const struct api_options *options)
 	api->published = published_new((struct documents){ options->store, options->clock },
 				       options->traffic, options->gateway.public_url);
 	api->links = links_new(LINKS_BYTES, random_secret());
+	api->gateway_replies = fair_cache_new(options->gateway.cache_bytes, random_secret());
 	api->stored = stored_new(options->nodes, api->node_loads, options->clock);
 	api->bulk_pace = bulk_pace_new();
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
@@ -75,6 +77,7 @@ void api_free(struct api *api)
 	rate_free(api->gateway_rate);
 	published_free(api->published);
 	links_free(api->links);
+	fair_cache_free(api->gateway_replies);
 	stored_free(api->stored);
 	waiters_free(api->waiters);
 	rate_free(api->rate);

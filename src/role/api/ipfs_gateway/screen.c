@@ -9,6 +9,7 @@ bool screen_cid(struct serving *s, const struct cid *cid, bool *denied, struct e
 	if (!deny_find(s->api->options.store, cid, s->req->mem, &entry, err))
 		return false;
 	*denied |= entry != NULL;
+	reply_cache_note_cid(s, cid, entry != NULL);
 	return true;
 }
 

@@ -31,6 +31,7 @@ static void pass_reply(struct serving *s)
 			     head->sized && s->page_links.n_rules == 0 ? &head->length : NULL);
 		return;
 	}
+	reply_cache_feed(s, buf_slice(&s->forward.body));
 	kubo_bytes_move(&s->res->body, &s->forward.body);
 	page_links_rewrite(&s->page_links, &s->res->body, true);
 	relay_count(&s->relay, s->res->body.len);
@@ -87,6 +88,7 @@ static bool read_piece(void *ctx, struct buf *out, bool *end, struct err *err)
 		return false;
 	if (out->len > 0 && !source_keep_payer(s, err))
 		return false;
+	reply_cache_feed(s, buf_slice(out));
 	page_links_rewrite(&s->page_links, out, *end);
 	return car_screen_check(&s->screen, out, err);
 }
@@ -98,6 +100,24 @@ static void close_forward(void *ctx)
 	forward_close(&s->forward);
 	car_screen_close(&s->screen);
 	page_links_close(&s->page_links);
+	reply_cache_close(s);
+}
+
+/* A cached reply needs no node, and so no slot. */
+static bool reply_with_content(struct serving *s, struct err *err)
+{
+	bool is_cached;
+
+	if (!reply_cache_find(s, &is_cached, err))
+		return false;
+	if (!is_cached) {
+		relay_run(&s->relay, s->client);
+		return true;
+	}
+	metrics_add(s->api->options.metrics, METRIC_GATEWAY_CACHE_HITS, 0, 0, 1);
+	pass_reply(s);
+	close_forward(s);
+	return true;
 }
 
 /* ---- the request ---- */
@@ -263,8 +283,7 @@ static bool serve_target(struct serving *s, struct err *err)
 				.ctx = s,
 				.traffic = TRAFFIC_GATEWAY,
 				.payer = s->target.is_name ? version.follower : s->source.payer };
-	relay_run(&s->relay, s->client);
-	return true;
+	return reply_with_content(s, err);
 }
 
 static bool reply_health(struct serving *s)

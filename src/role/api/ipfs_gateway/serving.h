@@ -9,6 +9,11 @@
 #include "role/api/ipfs_gateway/target.h"
 #include "role/api/relay.h"
 
+struct reply_caching {    /* a reply on its way into the cache */
+	struct slice key; /* empty: it will not be stored */
+	struct buf entry, cids;
+};
+
 struct serving { /* in the arena of its request */
 	struct api *api;
 	struct http_request *req;
@@ -32,6 +37,7 @@ struct serving { /* in the arena of its request */
 	unsigned status; /* in place of the node's 200, for a site's error page; 0: none */
 	struct car_screen screen;
 	struct page_links page_links;
+	struct reply_caching caching;
 	struct relay relay;
 };
 
@@ -92,6 +98,20 @@ enum screening { SCREEN_PASSED, SCREEN_DENIED, SCREEN_IMPOSSIBLE };
 
 /* Applies the list to the node's reply.  A 304 counts, because it lets a cache go on serving. */
 bool screen_reply(struct serving *s, enum screening *out, struct err *err) MUST_CHECK;
+
+/* ---- reply_cache.c ---- */
+
+/* Sets s->forward to the whole reply to s->request, if that is cached and passes the deny list. */
+bool reply_cache_find(struct serving *s, bool *found, struct err *err) MUST_CHECK;
+
+/* After a miss: notes a CID that the deny list was applied to. */
+void reply_cache_note_cid(struct serving *s, const struct cid *cid, bool denied);
+
+/* After a miss: takes the next piece of the node's body, and stores the reply once it is whole. */
+void reply_cache_feed(struct serving *s, struct slice piece);
+
+/* Releases what was not stored.  It may be called again. */
+void reply_cache_close(struct serving *s);
 
 /* ---- site.c: what a website needs beyond its files ---- */
 
