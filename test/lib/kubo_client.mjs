@@ -29,6 +29,7 @@ await note("block.put", String(await ipfs.block.put(Buffer.from("a block"), { pi
 const hex = (bytes) => Buffer.from(bytes).toString("hex");
 const directory = await ipfs.add(tree[0], { cidVersion: 1 });
 await note("ls", await all(ipfs.ls(directory.cid), (entry) => `${entry.name} ${entry.size} ${entry.cid}`));
+for await (const entry of ipfs.ls(directory.cid)) await note("cat of an entry", await all(ipfs.cat(entry.cid), hex));
 await note("files.stat", (await ipfs.files.stat(`/ipfs/${directory.cid}/a`)).size);
 await note("block.get", hex(await ipfs.block.get(file.cid)));
 await note("block.stat", (await ipfs.block.stat(file.cid)).size);

@@ -83,6 +83,21 @@ class Commands(Base):
         super().setUpClass()
         cls.start(servers.Kubos(cls.dir, 1).nodes[0], auth_hide_node_usage="true")
 
+    def test_a_cid_that_add_or_ls_has_returned_can_be_read(self):
+        for flags in (["--cid-version=1"], ["-w"]):
+            lines = [line.split() for line in self.ipfs("add", "-r", "--progress=false", *flags, "site").splitlines()]
+            cids, root = {line[-1]: line[1] for line in lines}, lines[-1][1]
+            self.assertEqual(self.ipfs("cat", cids["site/index.html"]), "<p>hello</p>")
+            self.assertEqual(self.rpc(f"cat?arg={cids['site/sub']}/big&length=2").body, bytes([0, 1]))
+        page = cids["site/index.html"]
+        self.key = self.p.owner_key("lister")
+        self.assertIn("is not pinned", self.ipfs("cat", page, code=1))
+        self.ipfs("pin", "add", root)
+        self.assertIn(page, self.ipfs("ls", self.ipfs("ls", root).split()[0]))
+        self.assertEqual(self.ipfs("cat", page), "<p>hello</p>")
+        self.ipfs("pin", "rm", root)
+        self.assertIn("is not pinned", self.ipfs("cat", page, code=1))
+
     def test_each_command_of_kubo_is_served_or_refused(self):
         def walk(command, path):
             for sub in command["Subcommands"]:
@@ -381,6 +396,13 @@ class BesideTheOriginal(Base):
 
     def test_kubos_command_line_gets_the_same_results(self):
         self.assertEqual(self.run_commands(self.port), self.run_commands(self.original))
+
+    def test_kubo_rpc_client_reads_the_size_of_the_repository(self):
+        script = self.dir / "stat.mjs"
+        client = {"url": f"http://127.0.0.1:{self.port}", "headers": {"authorization": f"Bearer {self.key}"}}
+        script.write_text("import { create } from 'kubo-rpc-client';"
+                          f"console.log(String((await create({client}).repo.stat()).storageMax));")
+        self.assertGreater(int(subprocess.check_output([CLIENT, script], timeout=servers.PATIENCE)), 0)
 
     def test_kubo_rpc_client_gets_the_same_results(self):
         def run(port):

@@ -47,7 +47,7 @@ struct api {
 	struct node_loads *node_loads;
 	struct published *published;
 	struct links *links;
-	struct fair_cache *gateway_replies;
+	struct fair_cache *gateway_replies, *proxy_paths;
 	struct stored *stored;
 	/* Of what reads whole tables, or whole lists of nodes, one runs at a time. */
 	atomic_bool checking, drifting, listing_foreign, sending_backup;

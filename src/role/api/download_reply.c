@@ -285,6 +285,12 @@ static bool reply_as_kubo(struct downloading *d, const struct dag_node *node, st
 	return true;
 }
 
+static bool is_expected(const struct download_ask *ask, const struct dag_node *node)
+{
+	return ask->expected.len == 0 ||
+	       slice_eq(cid_multihash(&ask->expected), cid_multihash(&node->cid));
+}
+
 /* False if the download has failed. */
 static bool reply_content(struct downloading *d, struct err *err)
 {
@@ -296,7 +302,7 @@ static bool reply_content(struct downloading *d, struct err *err)
 		return reply_missing_blocks(d, err);
 	if (!download_find(d->download, &d->root, d->ask.path, &node, err))
 		return false;
-	if (node.type == DAG_ABSENT)
+	if (node.type == DAG_ABSENT || !is_expected(&d->ask, &node))
 		return reply_error(c, API_NOT_FOUND,
 				   arena_printf(c->mem, "path \"%s\" not found in this pin",
 						excerpt(d->ask.path).text));
@@ -306,8 +312,9 @@ static bool reply_content(struct downloading *d, struct err *err)
 	if (wrong)
 		return reply_error(c, API_INVALID, wrong);
 	cid = text_of(&node.cid, c->mem);
-	d->ask.part.name =
-		d->ask.as_kubo && d->ask.path.len == 0 ? slice_str(cid) : file_name(d, cid);
+	d->ask.part.name = d->ask.as_kubo && (d->ask.path.len == 0 || d->ask.expected.len > 0)
+				   ? slice_str(cid)
+				   : file_name(d, cid);
 	d->ask.part.mtime = d->pin->created_at / US_PER_S;
 	if (d->ask.as_kubo)
 		return reply_as_kubo(d, &node, err);
@@ -419,13 +426,22 @@ static bool read_piece(void *ctx, struct buf *out, bool *end, struct err *err)
 {
 	struct downloading *d = ctx;
 
-	return (d->ask.by_link || transfer_goes_on(&d->watch, err)) &&
-	       download_read(d->download, out, end, err);
+	if (!d->ask.by_link && !transfer_goes_on(&d->watch, err))
+		return false;
+	if (!download_read(d->download, out, end, err))
+		return false;
+	if (d->ask.objects.each &&
+	    !kubo_objects_feed(&d->ask.objects, buf_slice(out), *end, &(struct err){ 0 }))
+		d->ask.objects.each = NULL;
+	return true;
 }
 
 static void close_download(void *ctx)
 {
-	download_close(((struct downloading *)ctx)->download);
+	struct downloading *d = ctx;
+
+	download_close(d->download);
+	kubo_objects_free(&d->ask.objects);
 }
 
 /* ---- the pin ---- */

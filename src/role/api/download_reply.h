@@ -13,6 +13,9 @@ struct download_ask {
 	enum download_stat stat;   /* only describe what is at the path */
 	bool by_link;              /* the request has no credential that could be checked again */
 	bool as_kubo;              /* reply as Kubo's RPC API does */
+	struct cid
+		expected; /* what the path must lead to, if the client has named that CID; else its length is 0 */
+	struct kubo_objects objects; /* sees a reply that is JSON, if `each` is set */
 };
 
 /* Sets the path and the format, which is empty, "car", "raw", "tar" or "walk".  ERR_INVALID. */

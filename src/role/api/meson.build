@@ -29,6 +29,7 @@ api = declare_dependency(
     'ipfs_cluster/proxy_content.c',
     'ipfs_cluster/proxy_list.c',
     'ipfs_cluster/proxy_node.c',
+    'ipfs_cluster/proxy_paths.c',
     'ipfs_cluster/proxy_pins.c',
     'ipfs_cluster/proxy_routes.c',
     'ipfs_gateway/page_links.c',

@@ -56,6 +56,7 @@ struct api *api_new(const struct api_options *options)
 				       options->traffic, options->gateway.public_url);
 	api->links = links_new(LINKS_BYTES, random_secret());
 	api->gateway_replies = fair_cache_new(options->gateway.cache_bytes, random_secret());
+	api->proxy_paths = fair_cache_new(PROXY_PATHS_BYTES, random_secret());
 	api->stored = stored_new(options->nodes, api->node_loads, options->clock);
 	api->bulk_pace = bulk_pace_new();
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
@@ -78,6 +79,7 @@ void api_free(struct api *api)
 	published_free(api->published);
 	links_free(api->links);
 	fair_cache_free(api->gateway_replies);
+	fair_cache_free(api->proxy_paths);
 	stored_free(api->stored);
 	waiters_free(api->waiters);
 	rate_free(api->rate);

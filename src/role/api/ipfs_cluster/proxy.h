@@ -40,3 +40,14 @@ const char *proxy_pass_options(const struct ic_query *q, const char *const *name
 
 /* A binary CID that is known to be valid, as Kubo prints it. */
 const char *proxy_cid_text(struct slice cid, struct arena *mem);
+
+/* ---- proxy_paths.c ---- */
+
+#define PROXY_PATHS_BYTES ((size_t)16 << 20) /* about 70,000 paths */
+
+/* Remembers for the caller's owner that a CID is at PARENT/NAME.  `parent` starts with the CID of a pin. */
+void proxy_path_note(const struct call *c, struct slice cid_text, struct slice parent,
+		     struct slice name);
+
+/* That path; empty if none is known. */
+struct slice proxy_path_find(const struct call *c, const struct cid *cid);

@@ -13,6 +13,8 @@ struct putting {
 	bool imports, wants_stats; /* of dag/import */
 	struct slice_list held;    /* lines, in the request's arena */
 	size_t cap, bytes;
+	struct pair_list added; /* the name and CID of each entry that was held */
+	size_t added_cap;
 };
 
 static void write_entry(enum upload_kind kind, const struct upload_entry *entry, struct buf *out)
@@ -62,6 +64,10 @@ static bool entry(void *ctx, const struct upload_entry *added, struct buf *out)
 	}
 	p->held.at = arena_grow(p->c->mem, p->held.at, p->held.n, &p->cap, sizeof(*p->held.at));
 	p->held.at[p->held.n++] = arena_copy(p->c->mem, buf_slice(&line));
+	p->added.at =
+		arena_grow(p->c->mem, p->added.at, p->added.n, &p->added_cap, sizeof(*p->added.at));
+	p->added.at[p->added.n++] = (struct pair){ .key = arena_copy(p->c->mem, added->name),
+						   .value = arena_copy(p->c->mem, added->cid) };
 	return true;
 }
 
@@ -84,6 +90,17 @@ static void write_import(const struct putting *p, const struct upload_root *root
 			   roots->imported.blocks, roots->imported.bytes);
 }
 
+/* A wrapping directory has no name.  Any other root has the first segment of its entries' names. */
+static void note_paths(const struct putting *p, const struct upload_entry *root)
+{
+	for (size_t i = 0; i < p->added.n; i++) {
+		struct slice name = p->added.at[i].key;
+
+		if (root->name.len == 0 || slice_eq(slice_cut(&name, '/'), root->name))
+			proxy_path_note(p->c, p->added.at[i].value, root->cid, name);
+	}
+}
+
 static void done(void *ctx, const struct upload_root *roots, size_t n, struct buf *out)
 {
 	struct putting *p = ctx;
@@ -93,8 +110,11 @@ static void done(void *ctx, const struct upload_root *roots, size_t n, struct bu
 		write_import(p, roots, n, out);
 		return;
 	}
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		write_entry(p->kind, &roots[i].entry, out);
+		if (roots[i].pin)
+			note_paths(p, &roots[i].entry);
+	}
 }
 
 static void started(void *ctx)

@@ -76,6 +76,10 @@ bool proxy_repo_stat(struct call *c, struct err *err)
 	json_begin_object(&w);
 	json_key_u64(&w, "RepoSize", used);
 	json_key_u64(&w, "StorageMax", capacity);
+	/* As Kubo answers with size-only.  kubo-rpc-client fails without these members. */
+	json_key_u64(&w, "NumObjects", 0);
+	json_key_cstr(&w, "RepoPath", "");
+	json_key_cstr(&w, "Version", "");
 	json_end_object(&w);
 	return reply_json(c, 200);
 }
