@@ -79,7 +79,7 @@ def add_shared_files(share: Path) -> None:
         copy(ROOT / "deploy" / name, share / "pinfold" / name)
     copy_manual(share / "doc/pinfold")
     copy(ROOT / "deploy/examples", share / "doc/pinfold/examples")
-    for name in ("haproxy", "keycloak", "nginx", "opa"):
+    for name in ("caddy", "haproxy", "keycloak", "nginx", "opa"):
         copy(ROOT / "deploy" / name, share / "doc/pinfold/examples" / name)
 
 

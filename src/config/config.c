@@ -11,6 +11,7 @@
 
 #include "base/text_input.h"
 #include "config/config_auth.h"
+#include "config/config_gateway.h"
 #include "config/config_ipfs_cluster.h"
 #include "config/config_kubo.h"
 #include "config/nearest.h"
@@ -504,6 +505,17 @@ static void warn_of_scylla(struct load *l)
 					  "store.scylla.tls_enabled is false\n");
 }
 
+static void check_gateway(struct load *l, struct arena *mem)
+{
+	const struct config *c = &l->out->config;
+	const char *url_problem = config_gateway_url_problem(c, mem);
+
+	if (c->gateway.tls == GATEWAY_TLS_ON && !*c->tls.cert_file)
+		problem(l, "gateway.tls: on needs tls.cert_file");
+	if (url_problem)
+		buf_printf(&l->warnings, "gateway.public_url: %s\n", url_problem);
+}
+
 /* Each pair is a timer and one that must be longer for the stated thing not to happen. */
 static void warn_of_timers(struct load *l)
 {
@@ -611,6 +623,7 @@ bool config_load(const struct config_input *in, struct arena *mem, struct config
 	check_together(&l);
 	warn_of_scylla(&l);
 	warn_of_timers(&l);
+	check_gateway(&l, mem);
 	out->warnings = arena_printf(mem, "%.*s", SLICE_FMT(buf_slice(&l.warnings)));
 	buf_free(&l.warnings);
 	return !l.failed;

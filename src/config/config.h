@@ -104,6 +104,7 @@ struct config_auth {
 };
 
 enum gateway_switch { GATEWAY_ON, GATEWAY_OFF };
+enum gateway_tls { GATEWAY_TLS_AUTO, GATEWAY_TLS_ON, GATEWAY_TLS_OFF };
 enum gateway_serve { GATEWAY_SERVES_PINNED, GATEWAY_SERVES_STORED };
 
 struct config {             /* durations in us, sizes in bytes; "" is a text that is not set */
@@ -164,6 +165,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		uint64_t cache;
 		int serve;      /* enum gateway_serve */
 		int by_default; /* enum gateway_switch */
+		int tls;        /* enum gateway_tls */
 		bool forwarded_host;
 	} gateway;
 	struct {

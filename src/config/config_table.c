@@ -204,6 +204,7 @@ static const char *const compressions[] = { "none", "lz4", NULL };
 static const char *const consistencies[] = { "quorum", "local_quorum", "all", NULL };
 static const char *const serials[] = { "serial", "local_serial", NULL };
 static const char *const gateway_switches[] = { "on", "off", NULL };
+static const char *const gateway_tls_modes[] = { "auto", "on", "off", NULL };
 static const char *const gateway_serves[] = { "pinned", "stored", NULL };
 static const char *const adopted[] = { "keep", "take", NULL };
 
@@ -487,6 +488,9 @@ const struct option_row option_rows[] = {
 	ROW("gateway.public_url", TEXT, gateway.public_url, "", .check = check_optional_base_url,
 	    .help = "URL of this gateway or of another one, from which the `url` of each pin is "
 		    "made. Empty: pins have none."),
+	ENUM("gateway.tls", gateway.tls, "auto", gateway_tls_modes,
+	     "Whether the gateway serves HTTPS with tls.cert_file. auto: if that option is set. "
+	     "Use off behind a proxy on the same machine."),
 	ENUM("gateway.serve", gateway.serve, "pinned", gateway_serves,
 	     "What the gateway serves. pinned: the roots of pins, and the children of blocks that "
 	     "it has served. stored: also any other block on a node; use it only if all content is "

@@ -7,6 +7,7 @@ config = declare_dependency(
     'config.c',
     'config_auth.c',
     'config_doc.c',
+    'config_gateway.c',
     'config_ipfs_cluster.c',
     'config_kubo.c',
     'config_table.c',
@@ -18,7 +19,7 @@ config = declare_dependency(
     include_directories: inc, dependencies: config_needs),
   include_directories: inc, dependencies: config_needs)
 
-foreach t : ['config']
+foreach t : ['config', 'config_gateway']
   test('config/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [config, cmocka]), suite: 'unit')
 endforeach

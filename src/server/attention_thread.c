@@ -1,4 +1,5 @@
 /* Connects the attention list to the other parts of a server. */
+#include "config/config_gateway.h"
 #include "server/process.h"
 
 /* Each server counts its own shards, over which the keyed hash spreads copies evenly. */
@@ -52,6 +53,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.max_traffic = (int64_t)s->config->owner.max_traffic,
 		.has_own_worker = s->worker != NULL,
 		.needs_backups = s->config->store.kind == STORE_ROCKSDB,
+		.gateway_url_problem = config_gateway_url_problem(s->config, s->mem),
 		.gateway_serves_stored = *s->config->gateway.listen && api->gateway.serves_stored,
 		.held_back = api->orders.held_back,
 		.copies = count_backlog,

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "config/config_gateway.h"
 #include "config/listen_address.h"
 #include "nodes/pool.h"
 #include "role/api/grpc/gateway.h"
@@ -79,6 +80,8 @@ static bool listen_gateway(struct server *s, struct http_server_options o, struc
 	o.stream_workers = (unsigned)c->gateway.max_concurrent + GATEWAY_SPARE_THREADS;
 	o.at_work = NULL;
 	o.tls_client_ca = NULL;
+	if (!config_gateway_has_tls(c))
+		o.tls_cert = o.tls_key = NULL;
 	o.max_body = 1024; /* no request needs one */
 	o.max_per_address = c->auth.trusted_proxies.n ? 0 : (unsigned)c->gateway.max_per_client;
 	o.spare_loopback = false;
@@ -164,9 +167,12 @@ bool server_reload(struct server *server, struct err *err)
 		return true;
 	if (!http_server_reload_tls(server->http, err))
 		return false;
-	for (size_t i = 0; i < SIDE_LISTENERS; i++)
+	for (size_t i = 0; i < SIDE_LISTENERS; i++) {
+		if (i == SIDE_GATEWAY && !config_gateway_has_tls(server->config))
+			continue;
 		if (server->side_http[i] && !http_server_reload_tls(server->side_http[i], err))
 			return false;
+	}
 	job_watch_reloaded(server->job_watch);
 	return true;
 }

@@ -53,6 +53,7 @@ static const struct check {
 	{ .name = "unbilled usage", .run = check_unbilled, .every_us = USUAL_US },
 	{ .name = "transfers", .run = check_transfers, .every_us = USUAL_US },
 	{ .name = "follows", .run = check_follows, .every_us = USUAL_US },
+	{ .name = "gateway", .run = check_gateway_url, .every_us = USUAL_US },
 	{ .name = "opt-outs", .run = check_opt_outs, .every_us = USUAL_US },
 };
 

@@ -60,7 +60,7 @@ check_fn check_jobs, check_stored_jobs;
 check_fn check_holds, check_store, check_backlog;
 
 /* check_gateway.c */
-check_fn check_opt_outs;
+check_fn check_gateway_url, check_opt_outs;
 
 /* check_owners.c */
 check_fn check_owners, check_invoices, check_webhooks, check_follows;

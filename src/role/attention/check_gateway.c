@@ -1,5 +1,5 @@
-/* The check for opt-outs that gateway.serve=stored undermines.  No index lists them, so it scans all
- * pins, but only in that mode. */
+/* The checks of the gateway's URL, and for opt-outs that gateway.serve=stored undermines.  No index lists the opt-outs, so
+ * that check scans all pins, but only in that mode. */
 #include "base/map.h"
 #include "model/lost_found.h"
 #include "role/attention/check.h"
@@ -75,4 +75,16 @@ bool check_opt_outs(struct check_step *step, struct err *err)
 		ok = add_if_banned(step, map_key(pins), *pins, err);
 	map_free(&scan.public_pins);
 	return ok;
+}
+
+bool check_gateway_url(struct check_step *step, struct err *err UNUSED)
+{
+	const char *problem = step->options->gateway_url_problem;
+
+	if (problem)
+		findings_add(step->found,
+			     (struct attention_finding){ .code = ATTENTION_GATEWAY_URL_UNUSABLE,
+							 .count = 1,
+							 .detail = problem });
+	return true;
 }

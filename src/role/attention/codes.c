@@ -256,6 +256,12 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.needs_admin = true,
 		.own_command = "pinfold pin ls",
 	},
+	[ATTENTION_GATEWAY_URL_UNUSABLE] = {
+		.name = "gateway_url_unusable",
+		.severity = SEVERITY_WARNING,
+		.one = "Links below gateway.public_url do not work.",
+		.command = "pinfold config check",
+	},
 	[ATTENTION_DRAINS_STALLED] = {
 		.name = "drains_stalled",
 		.severity = SEVERITY_WARNING,

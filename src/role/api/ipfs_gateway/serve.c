@@ -295,6 +295,29 @@ static bool reply_health(struct serving *s)
 	return serving_text(s, problem ? 503 : 200, problem ? problem : "ok");
 }
 
+/* Caddy asks this before it gets a certificate for a host. */
+static bool reply_tls_check(struct serving *s, struct err *err)
+{
+	const struct api_gateway *o = &s->api->options.gateway;
+	struct published_version version = { 0 };
+	enum gateway_host_kind kind;
+	struct ipns_name host;
+
+	if (!ipns_name_parse(gateway_query_value(s->req, "domain"), &host, &(struct err){ 0 }) ||
+	    host.is_key)
+		return serving_text(s, 400, "The parameter domain must be a host name.");
+	kind = gateway_host_kind(host.text, o->domain, o->public_url);
+	if (kind == GATEWAY_HOST_BELOW)
+		return serving_text(s, 403,
+				    "Hosts below the gateway's domain use a wildcard certificate.");
+	if (kind == GATEWAY_HOST_FOREIGN &&
+	    !published_name(s->api->published, &host, s->req->mem, &version, err))
+		return false;
+	if (kind == GATEWAY_HOST_OWN || version.root.len > 0 || version.capped)
+		return serving_text(s, 200, "This gateway serves that host.");
+	return serving_text(s, 404, "This gateway serves no site on that host.");
+}
+
 static bool serve(struct serving *s, struct err *err)
 {
 	if (s->req->method != METHOD_GET && s->req->method != METHOD_HEAD)
@@ -304,7 +327,10 @@ static bool serve(struct serving *s, struct err *err)
 				    "The gateway cannot answer now: " READINESS_NO_DATABASE ".");
 	if (!find_site(s, err))
 		return false;
-	return s->has_target ? serve_target(s, err) : serving_not_found(s);
+	if (s->has_target)
+		return serve_target(s, err);
+	return slice_eq_str(s->req->path, "/tls-check") ? reply_tls_check(s, err)
+							: serving_not_found(s);
 }
 
 static void refuse_for_rate(struct serving *s)

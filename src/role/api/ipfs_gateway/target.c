@@ -128,6 +128,19 @@ static bool url_has_host(const char *url, const char *name)
 	return strcspn(host, ":/") == strlen(name) && strncasecmp(host, name, strlen(name)) == 0;
 }
 
+enum gateway_host_kind gateway_host_kind(const char *host, const char *domain,
+					 const char *public_url)
+{
+	const size_t len = strlen(host), suffix = strlen(domain);
+
+	if (suffix > 0 && len > suffix && host[len - suffix - 1] == '.') {
+		if (slice_ends_with(slice_str(host), domain))
+			return GATEWAY_HOST_BELOW;
+	}
+	return strcmp(host, domain) == 0 || url_has_host(public_url, host) ? GATEWAY_HOST_OWN
+									   : GATEWAY_HOST_FOREIGN;
+}
+
 bool gateway_target_may_be_site(const struct gateway_target *target, const char *public_url,
 				struct ipns_name *domain)
 {

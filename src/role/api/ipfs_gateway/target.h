@@ -35,6 +35,16 @@ bool gateway_target_parse(struct slice host, struct slice path, const char *doma
 bool gateway_target_set_path(struct gateway_target *target, struct slice path,
 			     struct arena *mem) MUST_CHECK;
 
+enum gateway_host_kind {
+	GATEWAY_HOST_FOREIGN,
+	GATEWAY_HOST_OWN,   /* gateway.domain, or the host of gateway.public_url */
+	GATEWAY_HOST_BELOW, /* gateway.domain */
+};
+
+/* `host` is in lower case.  `domain` and `public_url` may be empty. */
+enum gateway_host_kind gateway_host_kind(const char *host, const char *domain,
+					 const char *public_url);
+
 /* Whether the host would be a site of its own if it were followed; *domain is then its name.  The
  * gateway's own hosts never are. */
 bool gateway_target_may_be_site(const struct gateway_target *target, const char *public_url,

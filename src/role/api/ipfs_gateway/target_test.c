@@ -228,6 +228,15 @@ static void a_reply_must_stay_within_what_was_verified(void **state UNUSED)
 	}
 }
 
+static void a_host_is_the_gateways_own_below_it_or_foreign(void **state UNUSED)
+{
+	assert_int_equal(gateway_host_kind("gw.test", "gw.test", ""), GATEWAY_HOST_OWN);
+	assert_int_equal(gateway_host_kind("a.test", "", "https://A.test:8/"), GATEWAY_HOST_OWN);
+	assert_int_equal(gateway_host_kind("a.gw.test", "gw.test", ""), GATEWAY_HOST_BELOW);
+	assert_int_equal(gateway_host_kind("agw.test", "gw.test", ""), GATEWAY_HOST_FOREIGN);
+	assert_int_equal(gateway_host_kind("a.xy.test", "gw.test", ""), GATEWAY_HOST_FOREIGN);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -239,6 +248,7 @@ int main(void)
 		cmocka_unit_test(makes_labels),
 		cmocka_unit_test(a_reply_for_a_name_stays_below_it_and_expires),
 		cmocka_unit_test(the_content_path_of_a_reply_is_below_the_name),
+		cmocka_unit_test(a_host_is_the_gateways_own_below_it_or_foreign),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
