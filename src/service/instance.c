@@ -6,7 +6,7 @@
 #include "model/version.h"
 
 #define LEASE_PREFIX "instance/"
-#define HOLDER_MARK  "r4-" /* earlier releases have "r3-", or only hex digits */
+#define HOLDER_MARK  "r5-" /* earlier releases have "r4-", "r3-" or only hex digits */
 #define LEASES_PAGE  1000
 
 static bool lease(struct store *store, const struct instance *instance, int64_t for_us, bool *held,

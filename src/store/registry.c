@@ -504,6 +504,12 @@ bool store_schema_6_is_gone(struct store *store)
 	       store->ops->upgrade_finished(store->backend, UPGRADE_FROM_SCHEMA_6);
 }
 
+bool store_schema_7_is_gone(struct store *store)
+{
+	return !store->ops->upgrade_finished ||
+	       store->ops->upgrade_finished(store->backend, UPGRADE_FROM_SCHEMA_7);
+}
+
 bool store_expect_pins(struct store *store, struct slice owner, uint64_t pins,
 		       struct owner_stripes *out, struct err *err)
 {

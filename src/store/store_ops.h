@@ -76,6 +76,7 @@ struct store_reading { /* one of several */
 enum upgrade { /* from what a cluster is upgraded */
 	       UPGRADE_FROM_SCHEMA_5,
 	       UPGRADE_FROM_SCHEMA_6,
+	       UPGRADE_FROM_SCHEMA_7,
 	       UPGRADES,
 };
 

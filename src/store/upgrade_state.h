@@ -18,3 +18,6 @@ bool store_upgrade_finished(struct store *store);
 /* The same for the servers of CQL schema 6, which would list a kept request (row_is_kept()) as a pin,
  * ignore recount claims, and rely on any wake row to cover a crash. */
 bool store_schema_6_is_gone(struct store *store);
+
+/* The same for the servers of CQL schema 7, which would take the target of a published name from the network. */
+bool store_schema_7_is_gone(struct store *store);

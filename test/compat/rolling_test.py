@@ -88,15 +88,16 @@ class Upgrade(Faults):
 
 
 class Rolling(Upgrade):
-    """The previous release can use today's schema, so the upgrade needs no `--finish` and can be rolled back."""
+    """The previous release can use today's schema, so the upgrade can be rolled back until `--finish`."""
 
     def test_nothing_is_lost(self):
         previous = servers.released_program()
         old = self.start_old_server(previous)
         self.assertIn("schema upgrade", self.schema(old, "status", code=1).stdout)
         self.schema(old, "upgrade")
-        self.assertNotIn("--finish", self.schema(old, "status").stderr)
+        self.assertIn("--finish", self.schema(old, "status").stderr)
         self.add_new_server(old)
+        self.assertIn("previous release", self.schema(old, "upgrade", "--finish", code=1).stderr)
         self.upgrade_under_load(old, previous)
 
         say("rolling one server and its worker back")

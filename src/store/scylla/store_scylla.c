@@ -160,10 +160,12 @@ static void scylla_shard_queues(struct store_backend *b, const uint8_t key[SIPHA
 	stripes_set_key(scylla_of(b)->statements.stripes, key);
 }
 
+_Static_assert(TABLES_NEW_ROWS + UPGRADES - 1 == TABLES_FINISHED, "each version has one upgrade");
+
 /* If the read fails the upgrade counts as pending, which is always safe. */
 static bool scylla_upgrade_finished(struct store_backend *b, enum upgrade upgrade)
 {
-	const int version = upgrade == UPGRADE_FROM_SCHEMA_5 ? TABLES_NEW_ROWS : TABLES_FINISHED;
+	const int version = TABLES_NEW_ROWS + (int)(upgrade - UPGRADE_FROM_SCHEMA_5);
 	struct store_scylla *s = CONTAINER_OF(b, struct store_scylla, backend);
 	bool finished = s->finished[upgrade];
 	struct err err;

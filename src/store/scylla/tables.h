@@ -33,8 +33,8 @@ extern const int tables_newest;
 #define TABLES_NEW_ROWS 6
 
 /* What `schema upgrade --finish` and a new keyspace set as the compatible version.  Programs of
- * version 6 ignore the stamps of revisions, so they can lose a concurrent change of a pin. */
-#define TABLES_FINISHED 7
+ * version 7 would take the target of a published name from the network. */
+#define TABLES_FINISHED 8
 
 /* How long what was taken off a queue stays there as a mark. */
 #define TABLES_QUEUE_GRACE_S 3600
