@@ -1,6 +1,7 @@
 #include "model/ipns.h"
 
 #include <assert.h>
+#include <ctype.h>
 
 #include "model/cid.h"
 #include "model/excerpt.h"
@@ -17,21 +18,29 @@ static void skip(struct slice *text, const char *prefix)
 		*text = SLICE_OF(text->ptr + n, text->len - n);
 }
 
-static bool parse_key(struct slice text, struct ipns_name *out)
+struct ipns_name ipns_name_of_peer(struct slice id)
 {
 	uint8_t bytes[2 + PEER_ID_MAX] = { 1, CODEC_LIBP2P_KEY };
+	struct ipns_name name = { .is_key = true };
 	char encoded[MULTIBASE_TEXT_MAX];
+	size_t len;
+
+	assert(id.len <= PEER_ID_MAX);
+	memcpy(bytes + 2, id.ptr, id.len);
+	len = multibase_encode('k', SLICE_OF(bytes, 2 + id.len), encoded);
+	assert(len <= IPNS_NAME_MAX);
+	memcpy(name.text, encoded, len);
+	return name;
+}
+
+static bool parse_key(struct slice text, struct ipns_name *out)
+{
 	struct err ignored;
 	struct peer_id id;
-	size_t len;
 
 	if (!peer_id_parse(text, &id, &ignored))
 		return false;
-	memcpy(bytes + 2, id.bytes, id.len);
-	len = multibase_encode('k', SLICE_OF(bytes, 2 + (size_t)id.len), encoded);
-	assert(len <= IPNS_NAME_MAX);
-	*out = (struct ipns_name){ .is_key = true };
-	memcpy(out->text, encoded, len);
+	*out = ipns_name_of_peer(peer_id_slice(&id));
 	return true;
 }
 
@@ -82,6 +91,21 @@ bool ipns_name_parse(struct slice text, struct ipns_name *out, struct err *err)
 	return err_set(err, ERR_INVALID,
 		       "\"%s\" is neither an IPNS key (k51...) nor a domain in ASCII (example.org)",
 		       excerpt(text).text);
+}
+
+bool site_label_parse(struct slice text, struct site_label *out, struct err *err)
+{
+	bool ok = text.len > 0 && text.len <= SITE_LABEL_MAX && isalnum(text.ptr[0]);
+
+	*out = (struct site_label){ 0 };
+	for (size_t i = 0; ok && i < text.len; i++) {
+		ok = isalnum(text.ptr[i]) || text.ptr[i] == '-' || text.ptr[i] == '_';
+		out->text[i] = (char)tolower(text.ptr[i]);
+	}
+	return ok || err_set(err, ERR_INVALID,
+			     "\"%s\" cannot be the name of a site; use up to %d letters, digits, "
+			     "hyphens and underscores, such as docs",
+			     excerpt(text).text, SITE_LABEL_MAX);
 }
 
 static const struct ipns_record *find(const struct ipns_records *all, const struct ipns_name *key)

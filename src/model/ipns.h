@@ -22,6 +22,18 @@ struct ipns_name {
 /* Accepts a name alone, or after /ipns/ or ipns://.  ERR_INVALID names the value and the remedy. */
 bool ipns_name_parse(struct slice text, struct ipns_name *out, struct err *err) MUST_CHECK;
 
+/* The name of a key, from its binary peer id. */
+struct ipns_name ipns_name_of_peer(struct slice id);
+
+#define SITE_LABEL_MAX 40 /* shorter than a key in any usual base */
+
+struct site_label { /* what an owner calls a name that it publishes; in lower case, and without dots */
+	char text[SITE_LABEL_MAX + 1];
+};
+
+/* ERR_INVALID says what is allowed. */
+bool site_label_parse(struct slice text, struct site_label *out, struct err *err) MUST_CHECK;
+
 struct ipns_record { /* what orders the records of one key */
 	struct ipns_name key;
 	int64_t sequence, valid_until;

@@ -111,6 +111,26 @@ static void a_merge_keeps_the_newest_records_of_the_latest_keys(void **state UNU
 	assert_string_equal(known.at[IPNS_RECORDS_MAX - 1].key.text, "c");
 }
 
+static void a_label_is_neither_a_domain_nor_a_key(void **state UNUSED)
+{
+	static const char *const refused[] = {
+		"",
+		"a.b",
+		"a b",
+		"-a",
+		"a/b",
+		"\xc3\xa4",
+		"k51qzi5uqu5dlsr7wl94359tbhaxhacz9ninrkj99zhhs2jdcmoqhujz0n27rh"
+	};
+	struct site_label label;
+	struct err err;
+
+	assert_true(site_label_parse(SLICE_LIT("My-docs_2"), &label, &err));
+	assert_string_equal(label.text, "my-docs_2");
+	for (size_t i = 0; i < ARRAY_LEN(refused); i++)
+		assert_false(site_label_parse(slice_str(refused[i]), &label, &err));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -119,6 +139,7 @@ int main(void)
 		cmocka_unit_test(a_name_in_place_of_a_cid_points_to_follow_add),
 		cmocka_unit_test(records_are_ordered_by_sequence_and_then_validity),
 		cmocka_unit_test(a_merge_keeps_the_newest_records_of_the_latest_keys),
+		cmocka_unit_test(a_label_is_neither_a_domain_nor_a_key),
 	};
 
 	return cmocka_run_group_tests_name("model/ipns", tests, NULL, NULL);

@@ -49,6 +49,7 @@ service = declare_dependency(
     'follows/current.c',
     'follows/follow.c',
     'follows/follows.c',
+    'follows/ipns_key.c',
     'follows/notice.c',
     'follows/schedule.c',
     'follows/visit.c',
@@ -101,7 +102,8 @@ foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'fo
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
 
-foreach t : ['follows/follow', 'follows/visit', 'pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
+foreach t : ['follows/follow', 'follows/ipns_key',
+  'follows/visit', 'pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
   'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]),
