@@ -21,7 +21,8 @@ static const char *const vias[] = { "download", "gateway" };
 static const char *const gateway_refusals[] = { "not_pinned", "denied", "rate", "busy",
 						"traffic_cap" };
 static const char *const access_results[] = { "granted", "denied", "unauthenticated", "error" };
-static const char *const follow_results[] = { "ok", "unresolved", "older_record", "refused" };
+static const char *const follow_results[] = { "ok",       "unresolved", "older_record", "refused",
+					      "unserved", "superseded", "unannounced" };
 static const char *const audit_results[] = { "written", "dropped", "failed" };
 static const char *const severities[] = { "info", "warning", "critical" };
 static const char *const held_work[] = { "unpin", "expiry", "retention", "billing" };

@@ -13,6 +13,7 @@ static const struct sealed_field {
 } sealed_fields[] = {
 	{ DOCUMENT_TOTP, "secret", "totp", NULL },
 	{ DOCUMENT_WEBHOOK, "sealed_secrets", SIGNING_PURPOSE, signing_key_from },
+	{ DOCUMENT_SITE_KEY, "sealed", SIGNING_PURPOSE, signing_key_from },
 };
 
 json_t *move_source_keys(const struct keys *keys)

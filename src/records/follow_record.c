@@ -214,9 +214,47 @@ static const struct field version_fields[] = {
 	FIELD("record", field_object, record, NULL, .fields = record_fields, .is_set = has_key),
 	FIELD("signed", field_object, signed_record, NULL, .fields = signed_fields,
 	      .is_set = has_bytes),
+	FIELD("number", field_int, number, NULL, COUNT_RANGE),
+	FIELD("dropped", field_flag, is_dropped, NULL),
 	{ NULL },
 };
 #undef RECORD
+
+#define RECORD struct site_domain
+static const struct field domain_fields[] = {
+	FIELD("name", field_ipns_name, name, NULL, REQUIRED),
+	FIELD("verified_at", field_int, verified_at, NULL, TIME_RANGE),
+	FIELD("was_verified", field_flag, was_verified, NULL),
+	FIELD("error", field_text, error, NULL),
+	{ NULL },
+};
+#undef RECORD
+
+#define RECORD struct site
+static const struct field site_fields[] = {
+	FIELD("label", field_chars, label.text, NULL, REQUIRED),
+	FIELD("last_number", field_int, last_number, NULL, COUNT_RANGE),
+	FIELD("changed_at", field_int, changed_at, NULL, TIME_RANGE),
+	FIELD("served", field_int, served, NULL, COUNT_RANGE),
+	FIELD("switched_at", field_int, switched_at, NULL, TIME_RANGE),
+	FIELD("asked_number", field_int, asked_number, NULL, COUNT_RANGE),
+	FIELD("asked_epoch", field_int, asked_epoch, NULL, COUNT_RANGE),
+	FIELD("record", field_object, record, NULL, .fields = signed_fields, .is_set = has_bytes),
+	FIELD("target", field_cid, target, NULL),
+	FIELD("sequence", field_int, sequence, NULL, .max = INT64_MAX),
+	FIELD("signed_epoch", field_int, signed_epoch, NULL, COUNT_RANGE),
+	FIELD("announced_at", field_int, announced_at, NULL, TIME_RANGE),
+	FIELD("rival", field_text, rival, NULL),
+	FIELD("domains", field_inline_list, domains, NULL, .flags = FIELD_REPLACED,
+	      FIELD_ITEMS(n_domains, struct site_domain, field_object, .fields = domain_fields)),
+	{ NULL },
+};
+#undef RECORD
+
+static bool has_label(const void *site)
+{
+	return *((const struct site *)site)->label.text;
+}
 
 /* ---- records ---- */
 
@@ -260,10 +298,15 @@ const struct field follow_fields[] = {
 	      COUNT_RANGE),
 	FIELD("versions", field_inline_list, versions,
 	      "Oldest first, each with `pin`, `cid`, `found_at`, `was_pinned`, `record` and, for "
-	      "the newest versions of a key, the `signed` IPNS record.",
+	      "the newest versions of a key, the `signed` IPNS record. Those of a site have a "
+	      "`number`, and may be `dropped`.",
 	      .flags = FIELD_REQUIRED | FIELD_REPLACED,
 	      FIELD_ITEMS(n_versions, struct follow_version, field_object,
 			  .fields = version_fields)),
+	FIELD("site", field_object, site,
+	      "Of a published name: its `label`, its signed `record` with `target` and `sequence`, "
+	      "the target of a newer `rival` record, and its `domains`.",
+	      .fields = site_fields, .is_set = has_label),
 	{ NULL },
 };
 #undef RECORD
@@ -287,7 +330,8 @@ void follow_encode(const struct follow *f, json_t *body)
 
 static const char *problem_name(unsigned problem)
 {
-	static const char *const names[] = { "ok", "unresolved", "older_record", "refused" };
+	static const char *const names[] = { "ok",       "unresolved", "older_record", "refused",
+					     "unserved", "superseded", "unannounced" };
 
 	return problem < ARRAY_LEN(names) ? names[problem] : NULL;
 }
@@ -306,7 +350,8 @@ const struct field follow_schedule_fields[] = {
 	      TIME_RANGE),
 	FIELD("failures", field_int, failures,
 	      "The number of consecutive checks that had a problem."),
-	FIELD("problem", field_enum, problem, "`unresolved`, `older_record` or `refused`.",
+	FIELD("problem", field_enum, problem,
+	      "`unresolved`, `older_record`, `refused`, `unserved`, `superseded` or `unannounced`.",
 	      .name_of = problem_name),
 	FIELD("error", field_text, error, "The problem in words."),
 	FIELD("detail", field_text, detail, "The node's own message, which only operators see."),
@@ -335,12 +380,25 @@ void follow_schedule_encode(const struct follow_schedule *s, json_t *body)
 	fields_write(&(struct field_context){ 0 }, follow_schedule_fields, s, body);
 }
 
+static bool is_id(const void *id)
+{
+	return !ulid_is_zero(id);
+}
+
+static bool is_name(const void *name)
+{
+	return *((const struct ipns_name *)name)->text;
+}
+
 #define RECORD struct follow_listing
 const struct field followed_name_fields[] = {
 	FIELD("owner", field_slice, owner, "The owner of the follow.", REQUIRED),
 	FIELD("follow", field_int, follow_id, "The id of the follow.", ALWAYS, COUNT_RANGE),
-	FIELD("pin", field_ulid, pin, "The id of its newest pinned version.", REQUIRED),
-	FIELD("cid", field_cid, cid, "The CID of that version.", REQUIRED),
+	FIELD("pin", field_ulid, pin, "The id of its newest pinned version.", .is_set = is_id),
+	FIELD("cid", field_cid, cid, "The CID of that version."),
+	FIELD("site", field_ipns_name, site,
+	      "Instead of a version: the published name whose current version is served.",
+	      .is_set = is_name),
 	FIELD("rank", field_int, rank,
 	      "Orders the versions of different owners; the highest is served.", ALWAYS,
 	      COUNT_RANGE),
@@ -359,6 +417,9 @@ bool follow_listing_decode(const json_t *body, struct arena *mem, struct follow_
 	if (!fields_read(&(struct field_context){ .mem = mem }, followed_name_fields, body, out,
 			 err))
 		return err_wrap(err, "the stored listing of a followed name is damaged");
+	if (!is_name(&out->site) && out->cid.len == 0)
+		return err_set(err, ERR_CORRUPT,
+			       "the stored listing of a followed name has no version");
 	return owner_valid(out->owner) ||
 	       err_set(err, ERR_CORRUPT,
 		       "the stored listing of a followed name has no valid owner");
@@ -368,3 +429,17 @@ void follow_listing_encode(const struct follow_listing *listing, json_t *body)
 {
 	fields_write(&(struct field_context){ 0 }, followed_name_fields, listing, body);
 }
+
+#define RECORD struct site_key
+const struct field site_key_fields[] = {
+	FIELD("name", field_ipns_name, name, "The IPNS name.", REQUIRED),
+	FIELD("sealed", field_text, sealed, "The encrypted Ed25519 seed.", REQUIRED),
+	FIELD("key_version", field_int, key_version,
+	      "The version of the `totp_key` that encrypted it; 0 is derived from the store's "
+	      "pepper.",
+	      ALWAYS, .max = UINT32_MAX),
+	FIELD("sequence", field_int, sequence,
+	      "The highest sequence of the site when it was last removed.", .max = INT64_MAX),
+	{ NULL },
+};
+#undef RECORD

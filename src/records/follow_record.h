@@ -25,6 +25,7 @@ enum version_state {
 	VERSION_FAILED,
 	VERSION_GONE,
 	VERSION_OVERSIZED, /* it was fetched, and has turned out to exceed `max_size` */
+	VERSION_DROPPED,   /* its pin exists, but see `is_dropped` */
 };
 
 struct follow_version {
@@ -36,6 +37,36 @@ struct follow_version {
 	struct ipns_record record; /* the last on the way to it; without a key if there was none */
 	struct signed_record signed_record; /* of the followed key; only recent versions keep it */
 	uint64_t size;                      /* of its pin; not stored */
+	int64_t number;                     /* in a site, from 1 */
+	bool is_dropped; /* a site will never serve it again, so its pin may be removed */
+};
+
+#define SITE_DOMAINS_MAX 8
+
+struct site_domain {
+	struct ipns_name name;
+	int64_t verified_at; /* since when its DNSLink record names the site; 0: it does not */
+	bool was_verified;
+	const char *error; /* of the last check, or "" */
+};
+
+struct site {                    /* what a follow has if its versions come from its owner */
+	struct site_label label; /* empty: the follow is no site */
+	int64_t last_number, changed_at;
+	int64_t served,
+		switched_at; /* the number of the version that the address led to last, and since when */
+	int64_t asked_number; /* the version that the owner has asked to sign for; 0: none */
+	uint64_t asked_epoch; /* the store's epoch (service/holds.h) at that time */
+
+	struct signed_record record;
+	struct cid target; /* of that record */
+	int64_t sequence;  /* the highest that was signed or seen */
+	uint64_t signed_epoch;
+	int64_t announced_at; /* when a node last took that record; 0: none has */
+	const char *rival;    /* the target of a newer record on the network, or "" */
+
+	struct site_domain domains[SITE_DOMAINS_MAX];
+	size_t n_domains;
 };
 
 struct follow_author { /* the caller who added the follow, or changed it last */
@@ -64,10 +95,25 @@ struct follow {
 	struct ipns_record wanted_record; /* likewise */
 	struct follow_version versions[FOLLOW_VERSIONS_MAX];
 	size_t n_versions;
+	struct site site;
 };
 
+/* Whether the name is published, and so never takes its target from the network. */
+static inline bool follow_is_site(const struct follow *f)
+{
+	return *f->site.label.text;
+}
+
 /* In the order of the label of METRIC_FOLLOW_CHECKS. */
-enum follow_problem { FOLLOW_OK, FOLLOW_UNRESOLVED, FOLLOW_OLDER_RECORD, FOLLOW_REFUSED };
+enum follow_problem {
+	FOLLOW_OK,
+	FOLLOW_UNRESOLVED,
+	FOLLOW_OLDER_RECORD,
+	FOLLOW_REFUSED,
+	FOLLOW_UNSERVED,
+	FOLLOW_SUPERSEDED,
+	FOLLOW_UNANNOUNCED,
+};
 
 struct follow_schedule {
 	int64_t due_at, written_at, turn;
@@ -85,10 +131,20 @@ struct follow_listing { /* offers a follow's newest pinned version to readers of
 	struct ulid pin;
 	struct cid cid;
 	struct ipns_records records;
+	struct ipns_name
+		site; /* if this is set, that follow decides the version, and only `owner` is set beside it */
 };
 
-/* The stored fields of a follow, of its schedule and of its listing. */
-extern const struct field follow_fields[], follow_schedule_fields[], followed_name_fields[];
+struct site_key {
+	struct ipns_name name;
+	const char *sealed;
+	uint32_t key_version;
+	int64_t sequence; /* of the site when it was last removed */
+};
+
+/* The stored fields of a follow, of its schedule, of its listing and of a site's key. */
+extern const struct field follow_fields[], follow_schedule_fields[], followed_name_fields[],
+	site_key_fields[];
 
 /* The owner and the name are not in the body, and stay as they are in *out. */
 bool follow_decode(const json_t *body, struct arena *mem, struct follow *out,

@@ -52,6 +52,7 @@ service = declare_dependency(
     'follows/ipns_key.c',
     'follows/notice.c',
     'follows/schedule.c',
+    'follows/site_keys.c',
     'follows/visit.c',
     'leftovers.c',
     'pin_risk.c',

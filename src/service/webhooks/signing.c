@@ -24,38 +24,52 @@ static struct digest sealing_key(const struct signing *s, const struct versioned
 	return key->version ? signing_key_from(&key->key) : keys_derive(s->keys, SIGNING_PURPOSE);
 }
 
+const char *signing_seal(const struct signing *signing, struct slice plain, uint32_t *key_version,
+			 struct arena *mem)
+{
+	const struct versioned_key current = secrets_current(signing->secrets, SECRET_TOTP_KEY);
+	const struct digest key = sealing_key(signing, &current);
+
+	*key_version = current.version;
+	return seal(&key, plain, signing->rand, mem);
+}
+
+bool signing_unseal(const struct signing *signing, const char *sealed, uint32_t key_version,
+		    struct arena *mem, struct slice *out, struct err *err)
+{
+	struct versioned_key found = { 0 };
+	struct digest key;
+
+	if (key_version &&
+	    !secrets_find(signing->secrets, SECRET_TOTP_KEY, key_version, &found, err))
+		return false;
+	key = sealing_key(signing, &found);
+	if (!unseal(&key, slice_str(sealed), mem, out))
+		*out = SLICE_LIT("");
+	return true;
+}
+
 static bool load(const struct signing *s, const struct webhook *endpoint, struct arena *mem,
 		 struct secret_pair *out, struct err *err)
 {
-	const uint32_t version = endpoint->key_version;
-	struct versioned_key found = { 0 };
-	struct digest key;
-	struct slice both;
-
 	*out = (struct secret_pair){ slice_str(endpoint->secret), SLICE_LIT("") };
 	if (out->current.len > 0)
 		return true;
-	if (version && !secrets_find(s->secrets, SECRET_TOTP_KEY, version, &found, err))
+	if (!signing_unseal(s, endpoint->sealed_secrets, endpoint->key_version, mem, &out->previous,
+			    err))
 		return false;
-	key = sealing_key(s, &found);
-	if (unseal(&key, slice_str(endpoint->sealed_secrets), mem, &both)) {
-		out->current = slice_cut(&both, ' ');
-		out->previous = both;
-	}
+	out->current = slice_cut(&out->previous, ' ');
 	return true;
 }
 
 static void store(const struct signing *s, struct webhook *endpoint, struct secret_pair pair,
 		  struct arena *mem)
 {
-	const struct versioned_key current = secrets_current(s->secrets, SECRET_TOTP_KEY);
-	const struct digest key = sealing_key(s, &current);
 	const char *both =
 		arena_printf(mem, "%.*s %.*s", SLICE_FMT(pair.current), SLICE_FMT(pair.previous));
 
 	endpoint->secret = "";
-	endpoint->sealed_secrets = seal(&key, slice_str(both), s->rand, mem);
-	endpoint->key_version = current.version;
+	endpoint->sealed_secrets = signing_seal(s, slice_str(both), &endpoint->key_version, mem);
 }
 
 const char *signing_init(const struct signing *signing, struct webhook *endpoint, struct arena *mem)

@@ -24,6 +24,14 @@ struct signing { /* what it points to outlives it */
 /* The key that encrypts the secrets, if this totp_key is configured. */
 struct digest signing_key_from(const struct digest *totp_key);
 
+/* Encrypts a secret under the current key, whose version it sets.  The keys of sites use this too. */
+const char *signing_seal(const struct signing *signing, struct slice plain, uint32_t *key_version,
+			 struct arena *mem);
+
+/* The reverse.  *out is empty if that version was retired. */
+bool signing_unseal(const struct signing *signing, const char *sealed, uint32_t key_version,
+		    struct arena *mem, struct slice *out, struct err *err) MUST_CHECK;
+
 /* Gives an endpoint that is about to be stored its first secret, and returns that. */
 const char *signing_init(const struct signing *signing, struct webhook *endpoint,
 			 struct arena *mem);
