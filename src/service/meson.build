@@ -52,6 +52,7 @@ service = declare_dependency(
     'follows/ipns_key.c',
     'follows/notice.c',
     'follows/schedule.c',
+    'follows/site.c',
     'follows/site_keys.c',
     'follows/visit.c',
     'leftovers.c',
@@ -103,7 +104,7 @@ foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'fo
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
 
-foreach t : ['follows/follow', 'follows/ipns_key',
+foreach t : ['follows/follow', 'follows/ipns_key', 'follows/site',
   'follows/visit', 'pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
   'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',

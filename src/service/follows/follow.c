@@ -1,6 +1,7 @@
 #include "service/follows/follow.h"
 
 #include <assert.h>
+#include <inttypes.h>
 
 #define RETRY_US       (15 * US_PER_S) /* after a failed check; it doubles */
 #define WATCH_MIN_US   US_PER_S        /* between visits while a version is fetched */
@@ -84,8 +85,11 @@ bool follow_add_version(struct follow *f, int64_t serial, struct ulid pin, int64
 		return true;
 	if (f->wanted.len == 0 || f->serial != serial || f->n_versions == FOLLOW_VERSIONS_MAX)
 		return false;
-	f->versions[f->n_versions++] =
-		(struct follow_version){ pin, f->wanted, now_us, .record = f->wanted_record };
+	f->versions[f->n_versions++] = (struct follow_version){ .pin = pin,
+								.cid = f->wanted,
+								.found_at = now_us,
+								.record = f->wanted_record,
+								.number = f->site.last_number };
 	f->wanted.len = 0;
 	return true;
 }
@@ -101,6 +105,8 @@ void follow_see_states(struct follow *f, const struct follow *seen)
 
 		version.state = same ? same->state : VERSION_FETCHING;
 		version.size = same ? same->size : 0;
+		if (version.is_dropped && version.state != VERSION_GONE)
+			version.state = VERSION_DROPPED;
 		if (version.state == VERSION_OVERSIZED)
 			f->oversized =
 				(struct sized_cid){ .cid = version.cid, .size = version.size };
@@ -128,6 +134,29 @@ void follow_see_pin(const struct follow *f, struct follow_version *version,
 	version->size = pin ? pin->size : 0;
 	if (!version->was_pinned && exceeds_limit(f, version->size))
 		version->state = VERSION_OVERSIZED;
+	if (version->is_dropped && pin)
+		version->state = VERSION_DROPPED;
+}
+
+const struct follow_version *follow_newest(const struct follow *f)
+{
+	for (size_t i = f->n_versions; i-- > 0;)
+		if (!f->versions[i].is_dropped)
+			return &f->versions[i];
+	return NULL;
+}
+
+const struct follow_version *follow_served(const struct follow *f)
+{
+	for (size_t i = f->n_versions; i-- > 0;) {
+		const struct follow_version *version = &f->versions[i];
+
+		if (version->is_dropped || version->state == VERSION_GONE)
+			continue;
+		if (version->was_pinned || version->state == VERSION_PINNED)
+			return version;
+	}
+	return NULL;
 }
 
 const struct follow_version *follow_newest_pinned(const struct follow *f)
@@ -168,7 +197,7 @@ bool follow_is_surplus(const struct follow *f, size_t index)
 	int64_t newer = 0;
 
 	assert(index < f->n_versions && f->keep >= 1);
-	if (version->state == VERSION_OVERSIZED)
+	if (version->state == VERSION_OVERSIZED || version->state == VERSION_DROPPED)
 		return true;
 	for (size_t i = index + 1; i < f->n_versions; i++)
 		newer += f->versions[i].state == VERSION_PINNED && !is_repeated(f, i);
@@ -208,11 +237,34 @@ struct owner_credit follow_leaving(const struct follow *f, struct ulid *largest,
 	return leaving;
 }
 
+struct pin_ask follow_wanted_ask(const struct follow *f, struct owner_credit *leaving,
+				 struct arena *mem)
+{
+	const struct follow_version *previous =
+		follow_is_site(f) ? follow_served(f) : follow_newest(f);
+	struct pin_ask ask = follow_pin_ask(f);
+
+	*leaving = follow_leaving(f, &ask.replaces, mem);
+	if (previous)
+		ask.previous_version = previous->pin;
+	ask.cid = cid_slice(&f->wanted);
+	ask.key = slice_str(arena_printf(mem, "%" PRId64 " %" PRId64, f->id, f->serial));
+	if (!follow_is_site(f))
+		return ask;
+	ask.is_upload = true; /* a visit that repeats an upload's call does not know its nodes */
+	if (!(f->pin.given & ASK_NAME))
+		ask.name = slice_str(
+			arena_printf(mem, "%s@%" PRId64, f->site.label.text, f->site.last_number));
+	return ask;
+}
+
 /* A name that does not resolve once is common; a refusal does not pass by itself. */
 bool follow_is_stuck(const struct follow_schedule *s)
 {
-	return s->problem == FOLLOW_REFUSED ||
-	       (s->problem != FOLLOW_OK && s->failures >= STUCK_FAILURES);
+	if (s->problem == FOLLOW_REFUSED || s->problem == FOLLOW_UNSERVED ||
+	    s->problem == FOLLOW_SUPERSEDED)
+		return true;
+	return s->problem != FOLLOW_OK && s->failures >= STUCK_FAILURES;
 }
 
 int64_t follow_check_at(int64_t every_us, const struct follow_schedule *s, int64_t now_us)
@@ -257,15 +309,20 @@ int64_t follow_rank(const struct follow_listing *own, const struct follow_listin
 enum follow_status follow_status_of(const struct follow *f, enum follow_problem problem,
 				    bool visits_held, bool removals_held)
 {
-	const enum version_state newest =
-		f->n_versions > 0 ? f->versions[f->n_versions - 1].state : VERSION_GONE;
+	static const enum follow_status of_problem[] = {
+		[FOLLOW_UNRESOLVED] = FOLLOW_IS_UNRESOLVED,
+		[FOLLOW_OLDER_RECORD] = FOLLOW_IS_OLDER_RECORD,
+		[FOLLOW_REFUSED] = FOLLOW_IS_REFUSED,
+		[FOLLOW_UNSERVED] = FOLLOW_IS_UNSERVED,
+		[FOLLOW_SUPERSEDED] = FOLLOW_IS_SUPERSEDED,
+		[FOLLOW_UNANNOUNCED] = FOLLOW_IS_UNANNOUNCED,
+	};
+	const enum version_state newest = follow_newest(f) ? follow_newest(f)->state : VERSION_GONE;
 
 	if (visits_held)
 		return FOLLOW_IS_HELD;
-	if (problem == FOLLOW_REFUSED)
-		return FOLLOW_IS_REFUSED;
-	if (problem != FOLLOW_OK)
-		return problem == FOLLOW_UNRESOLVED ? FOLLOW_IS_UNRESOLVED : FOLLOW_IS_OLDER_RECORD;
+	if (problem != FOLLOW_OK && (problem != FOLLOW_UNANNOUNCED || newest == VERSION_PINNED))
+		return of_problem[problem];
 	if (newest == VERSION_GONE)
 		return FOLLOW_IS_RESOLVING;
 	if (newest != VERSION_PINNED)
@@ -275,8 +332,9 @@ enum follow_status follow_status_of(const struct follow *f, enum follow_problem 
 
 const char *follow_status_name(unsigned status)
 {
-	static const char *const names[] = { "resolving",  "pinning",      "pinned",  "failed",
-					     "unresolved", "older_record", "refused", "held" };
+	static const char *const names[] = { "resolving",  "pinning",      "pinned",     "failed",
+					     "unresolved", "older_record", "refused",    "held",
+					     "unserved",   "superseded",   "unannounced" };
 
 	return status < ARRAY_LEN(names) ? names[status] : NULL;
 }

@@ -37,6 +37,10 @@ void follow_keep_record(struct follow *f, const struct follow_target *target);
  * left out, or a follow that cannot remove any would have no quota.  *largest, if there are any, is the pin of the largest. */
 struct owner_credit follow_leaving(const struct follow *f, struct ulid *largest, struct arena *mem);
 
+/* The request for the pin of `wanted`, with its idempotency key, and what follow_leaving() gives. */
+struct pin_ask follow_wanted_ask(const struct follow *f, struct owner_credit *leaving,
+				 struct arena *mem);
+
 /* Appends the pin that was made for the target `serial`, unless it is listed already.  False if the
  * follow has no use for that pin. */
 bool follow_add_version(struct follow *f, int64_t serial, struct ulid pin, int64_t now_us);
@@ -50,6 +54,12 @@ enum version_state version_state_of(const struct owner_pin *pin);
 /* Sets the state and the size of a version of `f` from its pin, which may be NULL. */
 void follow_see_pin(const struct follow *f, struct follow_version *version,
 		    const struct owner_pin *pin);
+
+/* The newest version that is not dropped, or NULL. */
+const struct follow_version *follow_newest(const struct follow *f);
+
+/* The version that a site's address leads to, or NULL.  One that has lost copies stays. */
+const struct follow_version *follow_served(const struct follow *f);
 
 /* The newest version that is pinned, or NULL. */
 const struct follow_version *follow_newest_pinned(const struct follow *f);
@@ -83,6 +93,9 @@ enum follow_status {
 	FOLLOW_IS_OLDER_RECORD,
 	FOLLOW_IS_REFUSED,
 	FOLLOW_IS_HELD,
+	FOLLOW_IS_UNSERVED,
+	FOLLOW_IS_SUPERSEDED,
+	FOLLOW_IS_UNANNOUNCED,
 };
 
 /* What the owner is shown, by whether visits and removals must wait (rule R13). */

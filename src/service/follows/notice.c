@@ -32,7 +32,7 @@ bool follow_notify(const struct documents *docs, const struct follow *f, struct 
 	if (status == FOLLOW_IS_PINNED)
 		s->notified = "";
 	if (status == FOLLOW_IS_FAILED) {
-		cid_text(&f->versions[f->n_versions - 1].cid, 0, cid);
+		cid_text(&follow_newest(f)->cid, 0, cid);
 		error = arena_printf(mem, "cannot fetch %s", cid);
 	} else if (!follow_is_stuck(s)) {
 		return true;
