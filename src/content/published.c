@@ -308,10 +308,13 @@ static bool look_up_name(struct published *p, const struct ipns_name *name, stru
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct slice text = slice_str(name->text);
 	struct name_search search = { .published = p };
+	struct current_version current;
 	const struct owner_pin *pin;
 
-	if (!follows_current_pin(&p->docs, text, is_served, &search, mem, &pin, err))
+	if (!follows_current_pin(&p->docs, text, is_served, &search, mem, &current, err))
 		return false;
+	pin = current.pin;
+	out->is_site = current.is_site;
 	out->capped = search.capped;
 	if (!pin)
 		return true;
@@ -363,4 +366,22 @@ bool published_domain(struct published *p, const struct ipns_name *domain, bool 
 	}
 	*found = followed;
 	return true;
+}
+
+void published_forget(struct published *p, const struct follow *site)
+{
+	cache_forget(p->names, slice_str(site->name.text));
+	for (size_t i = 0; i < site->site.n_domains; i++) {
+		const struct slice domain = slice_str(site->site.domains[i].name.text);
+
+		cache_forget(p->names, domain);
+		if (site->site.domains[i].verified_at > 0)
+			memo_put(p->domains, domain, true, PUBLISHED_CACHE_US);
+	}
+	for (size_t i = 0; i < site->n_versions; i++) {
+		const struct cid v1 = cid_as_v1(&site->versions[i].cid);
+
+		if (site->versions[i].is_dropped)
+			cache_forget(p->roots, cid_slice(&v1));
+	}
 }

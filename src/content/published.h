@@ -7,6 +7,7 @@
 #include "content/holders.h"
 #include "content/traffic_meter.h"
 #include "model/ipns.h"
+#include "records/follow_record.h"
 #include "service/documents.h"
 
 #define PUBLISHED_CACHE_US US_PER_S
@@ -46,6 +47,7 @@ struct published_version {
 	struct signed_record record; /* of a key; it leads to `root` */
 	struct slice follower;       /* is under its traffic cap */
 	bool capped;                 /* a version was passed over for its follower's cap */
+	bool is_site;                /* its owner publishes the name here */
 };
 
 /* The newest pinned version of a followed name, among those that may be served, in `mem`. */
@@ -56,3 +58,6 @@ bool published_name(struct published *p, const struct ipns_name *name, struct ar
  * the host of every request, so it caches a miss too. */
 bool published_domain(struct published *p, const struct ipns_name *domain, bool *found,
 		      struct err *err) MUST_CHECK;
+
+/* Makes this server read the addresses and the dropped versions of a site again. */
+void published_forget(struct published *p, const struct follow *site);

@@ -2,9 +2,11 @@
 
 #include <inttypes.h>
 
+#include "service/follows/site.h"
 #include "store/shown.h"
 
-#define PAGE 4
+#define PAGE      4
+#define SITE_MARK "!" /* starts the key of a site's listing, which thus sorts first */
 
 static struct doc_name listing_name(struct slice name, const char *key)
 {
@@ -20,6 +22,8 @@ struct search {
 	void *ctx;
 	struct arena *mem;
 	const struct owner_pin *found;
+	bool is_site; /* `found` is a version of one */
+	int64_t site_rank;
 	const struct owner_pin *fallback; /* an older version, in case no listed one is left */
 	const struct owner_pin
 		*degraded; /* a listed one that is no longer pinned: the last resort */
@@ -63,6 +67,45 @@ static bool try_degraded(struct search *s, struct slice owner, struct ulid id, s
 	return true;
 }
 
+/* Two sites compete only after a key or a domain has moved.  -1: the site may not be served under this name. */
+static int64_t rank_of_site(const struct follow *f, struct slice name)
+{
+	const struct site_domain *domain = site_find_domain(&f->site, (const char *)name.ptr);
+
+	if (slice_eq_str(name, f->name.text))
+		return *f->site.rival ? 0 : f->site.sequence;
+	return domain && domain->verified_at > 0 ? domain->verified_at : -1;
+}
+
+/* A site never falls back to an earlier version while the served one has a pin. */
+static bool try_site(struct search *s, const struct follow_listing *listing, struct err *err)
+{
+	const struct follow_ref ref = { .owner = listing->owner,
+					.name = slice_str(listing->site.text) };
+	const struct owner_pin *pin = NULL;
+	struct follow *f;
+	bool allowed = false;
+
+	if (!follows_get(s->docs, ref, s->mem, &f, err))
+		return err->code == ERR_CORRUPT;
+	if (!f || !follow_is_site(f) || rank_of_site(f, s->name) < s->site_rank)
+		return true;
+	for (size_t i = f->n_versions; !allowed && i-- > 0;) {
+		if (!store_find(s->docs->store, f->owner, f->versions[i].pin, s->mem, &pin, err))
+			return false;
+		follow_see_pin(f, &f->versions[i], pin);
+		allowed = follow_served(f) == &f->versions[i];
+	}
+	if (allowed && s->filter && !s->filter(s->ctx, pin, &allowed, err))
+		return false;
+	if (allowed) {
+		s->found = pin;
+		s->is_site = true;
+		s->site_rank = rank_of_site(f, s->name);
+	}
+	return true;
+}
+
 /* A damaged record of one owner must not hide the others. */
 static bool try_listing(struct search *s, const json_t *body, struct err *err)
 {
@@ -72,6 +115,10 @@ static bool try_listing(struct search *s, const json_t *body, struct err *err)
 	struct follow *f;
 
 	if (!follow_listing_decode(body, mem, &listing, &ignored))
+		return true;
+	if (*listing.site.text)
+		return try_site(s, &listing, err);
+	if (s->found)
 		return true;
 	if (!follows_get(s->docs, (struct follow_ref){ listing.owner, s->name }, mem, &f, err))
 		return err->code == ERR_CORRUPT;
@@ -89,15 +136,14 @@ static bool try_listing(struct search *s, const json_t *body, struct err *err)
 }
 
 bool follows_current_pin(const struct documents *docs, struct slice name, follow_filter *filter,
-			 void *ctx, struct arena *mem, const struct owner_pin **out,
-			 struct err *err)
+			 void *ctx, struct arena *mem, struct current_version *out, struct err *err)
 {
 	struct search s = { docs, .filter = filter, .ctx = ctx, .mem = mem };
 	struct ipns_name parsed;
 	const char *after = "";
 	struct err ignored;
 
-	*out = NULL;
+	*out = (struct current_version){ 0 };
 	if (!ipns_name_parse(name, &parsed, &ignored))
 		return true;
 	s.name = slice_str(parsed.text);
@@ -106,17 +152,17 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 
 		if (!documents_list(docs, listing_name(s.name, after), PAGE, &page, err))
 			return false;
-		for (void *it = json_object_iter(page); it && !s.found;
-		     it = json_object_iter_next(page, it)) {
+		for (void *it = json_object_iter(page); it; it = json_object_iter_next(page, it)) {
 			if (!try_listing(&s, json_object_iter_value(it), err))
 				return false;
 			after = arena_printf(mem, "%s", json_object_iter_key(it));
 		}
 		n = json_object_size(page);
 	}
-	*out = s.found ? s.found : s.fallback;
-	if (!*out)
-		*out = s.degraded;
+	*out = (struct current_version){ .pin = s.found ? s.found : s.fallback,
+					 .is_site = s.is_site };
+	if (!out->pin)
+		out->pin = s.degraded;
 	return true;
 }
 
@@ -143,6 +189,8 @@ bool follows_signed_record(const struct documents *docs, struct slice name,
 	for (size_t i = 0; f && i < f->n_versions; i++)
 		if (ulid_cmp(&f->versions[i].pin, &pin->request_id) == 0)
 			*out = f->versions[i].signed_record;
+	if (f && slice_eq(cid_slice(&f->site.target), pin->cid) && !*f->site.rival)
+		*out = f->site.record;
 	return true;
 }
 
@@ -180,6 +228,8 @@ static bool find_rival(const struct documents *docs, const struct follow *f, con
 		return false;
 	json_object_foreach(page, key, body)
 	{
+		if (slice_starts_with(slice_str(key), SITE_MARK))
+			continue;
 		*out = decoded(body, mem);
 		if (*out && !slice_eq((*out)->owner, f->owner))
 			return true;
@@ -230,4 +280,19 @@ bool follows_publish(const struct documents *docs, const struct follow *f,
 		return false;
 	s->listed = key;
 	return true;
+}
+
+bool follows_list_site(const struct documents *docs, const struct follow *f,
+		       const struct ipns_name *name, bool is_listed, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *body = json_object();
+	const struct doc_name listing = listing_name(
+		slice_str(name->text),
+		arena_printf(mem, SITE_MARK "%s %.*s", f->name.text, SLICE_FMT(f->owner)));
+	bool changed;
+
+	follow_listing_encode(&(struct follow_listing){ .owner = f->owner, .site = f->name }, body);
+	return is_listed ? documents_create(docs, listing, body, 0, &changed, err)
+			 : documents_delete(docs, listing, &changed, err);
 }

@@ -7,6 +7,8 @@
  * does not count hides no other.  An owner therefore cannot make a name serve anything older than
  * another owner's own newest version (rule R15).
  *
+ * A site (site.h) is listed under its key and its verified domains, and comes before all followers.
+ *
  * If no version is pinned, a listed one that still has a copy is used, even a damaged copy (rule R20).
  *
  * A lookup takes three reads, and up to four more for each listing that it passes over.
@@ -18,10 +20,15 @@
 /* Decides whether a pin may be served.  One that may not is passed over. */
 typedef bool follow_filter(void *ctx, const struct owner_pin *pin, bool *allowed, struct err *err);
 
+struct current_version {
+	const struct owner_pin *pin; /* NULL: there is none */
+	bool is_site;
+};
+
 /* `name` is any spelling that ipns_name_parse() accepts; for other text nothing is found.  Direct pins
- * do not count, because they lack the content.  `filter` may be NULL.  *out is in `mem`, or NULL. */
+ * do not count, because they lack the content.  `filter` may be NULL.  The pin is in `mem`. */
 bool follows_current_pin(const struct documents *docs, struct slice name, follow_filter *filter,
-			 void *ctx, struct arena *mem, const struct owner_pin **out,
+			 void *ctx, struct arena *mem, struct current_version *out,
 			 struct err *err) MUST_CHECK;
 
 /* Whether any follow of `name` has ever had a pinned version, whatever has become of that.  One read. */
@@ -42,3 +49,7 @@ bool follows_publish(const struct documents *docs, const struct follow *f,
 /* Deletes the listing s->listed, if there is one. */
 bool follows_withdraw(const struct documents *docs, struct slice name, struct follow_schedule *s,
 		      struct err *err) MUST_CHECK;
+
+/* Adds or deletes the listing of a site under its key or one of its domains. */
+bool follows_list_site(const struct documents *docs, const struct follow *f,
+		       const struct ipns_name *name, bool is_listed, struct err *err) MUST_CHECK;

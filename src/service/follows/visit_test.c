@@ -91,11 +91,11 @@ static void unfollow(struct rig *r, const char *owner)
 
 static int served(struct rig *r)
 {
-	const struct owner_pin *pin = NULL;
+	struct current_version current = { 0 };
 
-	MUST(follows_current_pin(&r->by.docs, SLICE_LIT("A.Example"), NULL, NULL, r->s.mem, &pin,
-				 &err));
-	return pin ? pin->cid.ptr[4] : 0;
+	MUST(follows_current_pin(&r->by.docs, SLICE_LIT("A.Example"), NULL, NULL, r->s.mem,
+				 &current, &err));
+	return current.pin ? current.pin->cid.ptr[4] : 0;
 }
 
 static struct follow_schedule schedule_of(struct rig *r, const char *owner)
@@ -334,7 +334,7 @@ static bool not_of_bob(void *ctx UNUSED, const struct owner_pin *pin, bool *allo
 static void no_owner_makes_a_name_older_than_another_has_it(void **state)
 {
 	struct rig *r = with_version_a(state, 1);
-	const struct owner_pin *pin = NULL;
+	struct current_version current = { 0 };
 
 	rig_follow(r, "bob", NAME, 5);
 	catch_up(r, "bob");
@@ -350,9 +350,9 @@ static void no_owner_makes_a_name_older_than_another_has_it(void **state)
 	rig_publish(r, 'c', 3);
 	catch_up(r, "bob");
 	assert_int_equal(served(r), 'c');
-	MUST(follows_current_pin(&r->by.docs, SLICE_LIT(NAME), not_of_bob, NULL, r->s.mem, &pin,
+	MUST(follows_current_pin(&r->by.docs, SLICE_LIT(NAME), not_of_bob, NULL, r->s.mem, &current,
 				 &err));
-	assert_true(pin && slice_eq_str(pin->owner, "alice"));
+	assert_true(current.pin && slice_eq_str(current.pin->owner, "alice"));
 	unpin_newest(r, "bob");
 	assert_int_equal(served(r), 'b'); /* not bob's remaining version */
 }

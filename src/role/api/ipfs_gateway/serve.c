@@ -185,6 +185,7 @@ static bool find_root(struct serving *s, struct published_version *version, stru
 	    !published_name(s->api->published, &s->name, s->req->mem, version, err))
 		return false;
 	s->root = version->root;
+	s->target.is_published = version->is_site;
 	return true;
 }
 

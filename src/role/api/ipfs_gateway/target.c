@@ -361,6 +361,14 @@ static struct slice uri_below_name(struct slice uri, struct slice name, struct a
 				      SLICE_FMT(SLICE_OF(uri.ptr + path_at, uri.len - path_at))));
 }
 
+/* A 304 has no type, and a page with an earlier script is wrong too, so all files of a site are revalidated. */
+static const char *caching_of_name(const struct gateway_target *target, unsigned status)
+{
+	if (status >= 500 || status == 429)
+		return "no-store";
+	return target->is_published ? "public, no-cache" : NAME_CACHE_CONTROL;
+}
+
 /* Kubo takes these types from Go and from its system, and browsers then play no video. */
 static struct slice corrected_type(struct slice type, struct slice path)
 {
@@ -399,9 +407,7 @@ void gateway_reply_head(const struct gateway_head *head, const struct gateway_ta
 	}
 	if (target->is_name)
 		http_response_header(res, "Cache-Control",
-				     head->status >= 500 || head->status == 429
-					     ? SLICE_LIT("no-store")
-					     : SLICE_LIT(NAME_CACHE_CONTROL));
+				     slice_str(caching_of_name(target, head->status)));
 }
 
 struct precheck gateway_precheck_of(const struct http_request *req)

@@ -21,6 +21,7 @@ struct gateway_target {
 		*host_name; /* in lower case; empty unless it has only the characters of a domain */
 	const char *port;   /* with its colon; empty unless it is a number */
 	bool is_name;       /* below ipns, not ipfs */
+	bool is_published;  /* a name whose updates must show at the next page load */
 	struct slice root;  /* a CID or a name, with a NUL */
 	struct slice path;  /* below it, escaped as it came */
 	struct slice dag_path; /* the same of dag_path_clean() */
