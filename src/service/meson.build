@@ -54,6 +54,7 @@ service = declare_dependency(
     'follows/schedule.c',
     'follows/site.c',
     'follows/site_keys.c',
+    'follows/site_upkeep.c',
     'follows/visit.c',
     'leftovers.c',
     'pin_risk.c',

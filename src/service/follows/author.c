@@ -29,9 +29,10 @@ bool author_has_ended(struct access *access, const struct follow_author *author,
 	    (who->issued_at &&
 	     !revocations_cover(access, who->subject, who->issued_at, &revoked, err)))
 		return false;
-	*why = key_holds && !revoked ? NULL
-				     : "the credential that added this follow was revoked or has "
-				       "expired; add the follow again";
+	*why = key_holds && !revoked
+		       ? NULL
+		       : "the credential that added this follow was revoked or has expired; add "
+			 "the follow again, or publish again if it is a site";
 	return true;
 }
 

@@ -1,6 +1,7 @@
 #include "service/follows/visit.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "model/utf8.h"
 #include "service/follows/current.h"
@@ -8,6 +9,8 @@
 #include "service/recovery.h"
 
 #define AFTER_FAULT_US (5 * US_PER_S)
+#define PUBLISH_US \
+	(4 * US_PER_S) /* after this, a publish that has made no pin counts as interrupted */
 
 struct visit {
 	const struct follow_visitor *by;
@@ -105,18 +108,14 @@ static bool create_pin(struct visit *v, struct pins_result *result, struct err *
 {
 	struct author_call author = { v->by->access, v->by->audit, v->f, ACTION_PINS_WRITE };
 	struct pins_call call = author_pins_call(&author);
-	struct pin_ask ask = follow_pin_ask(v->f);
+	struct pin_ask ask;
 
 	if (v->f->n_versions == FOLLOW_VERSIONS_MAX) {
 		*result = (struct pins_result){ PINS_QUOTA,
 						"too many old versions could not be removed" };
 		return true;
 	}
-	call.leaving = follow_leaving(v->f, &ask.replaces, v->mem);
-	if (v->f->n_versions > 0)
-		ask.previous_version = v->f->versions[v->f->n_versions - 1].pin;
-	ask.cid = cid_slice(&v->f->wanted);
-	ask.key = slice_str(arena_printf(v->mem, "%" PRId64 " %" PRId64, v->f->id, v->f->serial));
+	ask = follow_wanted_ask(v->f, &call.leaving, v->mem);
 	return pins_create(v->by->pins, &call, &ask, 1, v->mem, result, &(uint64_t){ 0 }, err);
 }
 
@@ -208,9 +207,9 @@ static bool take_resolution(struct visit *v, struct resolution *r, struct err *e
 static int64_t check_at(const struct visit *v, int64_t now_us)
 {
 	const int64_t least_us = v->by->min_interval_us;
+	const int64_t every_us = site_check_interval(v->f, now_us);
 
-	return follow_check_at(v->f->every_us > least_us ? v->f->every_us : least_us, &v->schedule,
-			       now_us);
+	return follow_check_at(every_us > least_us ? every_us : least_us, &v->schedule, now_us);
 }
 
 static bool check_name(struct visit *v, struct err *err)
@@ -236,6 +235,11 @@ static bool check_name(struct visit *v, struct err *err)
 
 /* ---- removing versions ---- */
 
+static void drop_surplus(void *ctx UNUSED, struct follow *f)
+{
+	site_drop_surplus(f);
+}
+
 static bool remove_surplus(struct visit *v, struct err *err)
 {
 	enum hold hold;
@@ -245,11 +249,13 @@ static bool remove_surplus(struct visit *v, struct err *err)
 		return true;
 	if (!recovery_hold(v->docs, WORK_RETENTION, &hold, err))
 		return false;
+	if (!hold && follow_is_site(v->f) && !change(v, drop_surplus, NULL, err))
+		return false;
 	for (size_t i = 0; i < v->f->n_versions && !hold; i++) {
 		struct follow_version *version = &v->f->versions[i];
 		struct pins_result result;
 
-		if (!follow_is_surplus(v->f, i))
+		if (follow_is_site(v->f) ? !version->is_dropped : !follow_is_surplus(v->f, i))
 			continue;
 		if (version->state == VERSION_OVERSIZED && i + 1 == v->f->n_versions)
 			note_oversized(v);
@@ -278,6 +284,32 @@ static bool update(struct visit *v, struct err *err)
 	       (!v->checked || read_states(v, err)) &&
 	       (!v->exists || follows_publish(v->docs, v->f, v->seen, &v->schedule, v->mem, err)) &&
 	       remove_surplus(v, err);
+}
+
+/* The network comes last, because it can take minutes. */
+static bool update_site(struct visit *v, struct err *err)
+{
+	struct site_upkeep u = { .vault = site_vault(v->by->access), .f = v->f, .mem = v->mem };
+	const int64_t now_us = now_of(v);
+
+	if (!site_settle(&u, err))
+		return false;
+	v->exists = !u.is_removed;
+	v->checked = u.has_news || check_at(v, now_us) <= now_us;
+	if (v->checked) {
+		v->schedule.problem = FOLLOW_OK;
+		v->schedule.error = v->schedule.detail = "";
+	}
+	if (llabs(now_us - v->f->site.changed_at) >= PUBLISH_US && !pin_wanted(v, err))
+		return false;
+	if (!remove_surplus(v, err))
+		return false;
+	if (!v->checked || !v->exists)
+		return true;
+	if (!site_check(&u, &v->by->network, v->schedule.checked_at == 0, err))
+		return false;
+	v->schedule.checked_at = now_of(v);
+	return u.problem == FOLLOW_OK || note_problem(v, u.problem, u.error, u.detail);
 }
 
 static void plan_next(struct visit *v)
@@ -314,7 +346,8 @@ bool follow_visit(const struct follow_visitor *visitor, struct follow_ref ref, i
 	checked_before = v.schedule.checked_at;
 	ok = follows_get(v.docs, ref, mem, &v.f, err);
 	v.exists = v.f != NULL;
-	ok = ok && (!v.exists || update(&v, err));
+	if (ok && v.exists)
+		ok = follow_is_site(v.f) ? update_site(&v, err) : update(&v, err);
 	if (ok && !v.exists)
 		return follows_withdraw(v.docs, ref.name, &v.schedule, err) &&
 		       schedule_finish(v.docs, ref, &v.schedule, true, err);

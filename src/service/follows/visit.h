@@ -10,13 +10,14 @@
  *	6. sends follow.failed if the follow has begun to fail.
  * The target is stored before its pin is made, and the pin has an idempotency key, so a crash between
  * any two steps neither loses a pin nor makes a second one.  Nothing happens while the clock is in
- * doubt.
+ * doubt.  For a site, site_upkeep.h takes the place of steps 3 and 4.
  */
 #pragma once
 
 #include "base/metrics.h"
 #include "service/follows/author.h"
 #include "service/follows/follows.h"
+#include "service/follows/site_upkeep.h"
 
 struct resolution {
 	struct follow_target target;
@@ -42,6 +43,7 @@ struct follow_visitor { /* what it points to outlives the visits */
 	follow_resolver *resolve;
 	follow_measurer *measure;
 	void *ctx;
+	struct site_network network;
 };
 
 /* Does nothing unless the follow is due.  *next_at is the time of its next visit, or 0 if this server
