@@ -119,8 +119,8 @@ static bool from_base64(struct slice text, struct arena *mem, struct slice *out,
 }
 
 /* The boundary is a hash of the record, which the record therefore cannot contain. */
-static bool inspect(struct name_lookup *l, const struct ipns_name *key, struct slice record,
-		    json_t **out, struct err *err)
+static bool send_record(struct name_lookup *l, const char *command, struct slice record,
+			json_t **out, struct err *err)
 {
 	const struct digest hash = digest_of(record);
 	const char *boundary = hex_text(digest_slice(&hash), l->mem);
@@ -132,12 +132,20 @@ static bool inspect(struct name_lookup *l, const struct ipns_name *key, struct s
 		   boundary);
 	buf_add_slice(&form, record);
 	buf_printf(&form, "\r\n--%s--\r\n", boundary);
-	return ask(l, arena_printf(l->mem, "name/inspect?dump=false&verify=%s", key->text),
-		   arena_printf(l->mem, "multipart/form-data; boundary=%s", boundary),
+	return ask(l, command, arena_printf(l->mem, "multipart/form-data; boundary=%s", boundary),
 		   buf_slice(&form), out, err);
 }
 
-static bool resolve_key(struct name_lookup *l, const struct ipns_name *key, struct ipns_record *out,
+bool content_put_record(struct name_lookup *l, const struct ipns_name *key, struct slice record,
+			struct err *err)
+{
+	CLEANUP(json_decref) json_t *reply = NULL;
+
+	return send_record(l, arena_printf(l->mem, "name/put?arg=%s", key->text), record, &reply,
+			   err);
+}
+
+bool content_get_record(struct name_lookup *l, const struct ipns_name *key, struct ipns_record *out,
 			struct signed_record *as_signed, struct slice *value, struct err *err)
 {
 	CLEANUP(json_decref) json_t *found = NULL;
@@ -148,7 +156,8 @@ static bool resolve_key(struct name_lookup *l, const struct ipns_name *key, stru
 	if (!ask(l, arena_printf(l->mem, "routing/get?arg=/ipns/%s", key->text), NULL,
 		 SLICE_LIT(""), &found, err) ||
 	    !from_base64(json_slice(json_object_get(found, "Extra")), l->mem, &record, err) ||
-	    !inspect(l, key, record, &decoded, err) ||
+	    !send_record(l, arena_printf(l->mem, "name/inspect?dump=false&verify=%s", key->text),
+			 record, &decoded, err) ||
 	    !name_record_decode(decoded, out, value, err))
 		return fail(l, "no valid IPNS record was found for", key->text, err);
 	out->key = *key;
@@ -171,8 +180,8 @@ static bool ask_for_path(struct name_lookup *l, const char *command, struct slic
 	return true;
 }
 
-static bool resolve_domain(struct name_lookup *l, const struct ipns_name *domain,
-			   struct slice *value, struct err *err)
+bool content_get_dnslink(struct name_lookup *l, const struct ipns_name *domain, struct slice *value,
+			 struct err *err)
 {
 	return ask_for_path(l,
 			    arena_printf(l->mem,
@@ -206,9 +215,9 @@ bool content_resolve_name(struct name_lookup *l, const struct ipns_name *name,
 				IPNS_RECORDS_MAX);
 			return refuse_target(l, name, err);
 		}
-		if (!(link.is_key ? resolve_key(l, &link, &out->records.at[out->records.n++],
-						&as_signed, &text, err)
-				  : resolve_domain(l, &link, &text, err)))
+		if (!(link.is_key ? content_get_record(l, &link, &out->records.at[out->records.n++],
+						       &as_signed, &text, err)
+				  : content_get_dnslink(l, &link, &text, err)))
 			return false;
 		if (links == 0)
 			out->signed_record = as_signed;

@@ -34,6 +34,19 @@ struct name_target {
 bool content_resolve_name(struct name_lookup *lookup, const struct ipns_name *name,
 			  struct name_target *out, struct err *err) MUST_CHECK;
 
+/* One link of that chain: the newest valid record of a key, and the path that it names. */
+bool content_get_record(struct name_lookup *lookup, const struct ipns_name *key,
+			struct ipns_record *out, struct signed_record *as_signed,
+			struct slice *value, struct err *err) MUST_CHECK;
+
+/* The same for a domain. */
+bool content_get_dnslink(struct name_lookup *lookup, const struct ipns_name *domain,
+			 struct slice *value, struct err *err) MUST_CHECK;
+
+/* Has the node announce a signed record.  It refuses if it finds another record whose sequence is not lower. */
+bool content_put_record(struct name_lookup *lookup, const struct ipns_name *key,
+			struct slice record, struct err *err) MUST_CHECK;
+
 /* The CID at the end of the target's path.  The node fetches the blocks along that path. */
 bool content_resolve_target(struct name_lookup *lookup, const struct name_target *target,
 			    struct cid *out, struct err *err) MUST_CHECK;

@@ -111,8 +111,9 @@ bool node_command_allowed(const char *command)
 		"refs?offline=true&",
 		"resolve?",
 		"swarm/connect?",
-		/* to follow names */
+		/* to follow and publish names */
 		"name/inspect?",
+		"name/put?",
 		"name/resolve?",
 		"routing/get?",
 	};

@@ -189,6 +189,16 @@ bool check_webhooks(struct check_step *step, struct err *err)
 
 /* ---- follows ---- */
 
+static enum attention_code code_of_problem(enum follow_problem problem)
+{
+	if (problem == FOLLOW_UNSERVED)
+		return ATTENTION_SITES_UNSERVED;
+	if (problem == FOLLOW_SUPERSEDED)
+		return ATTENTION_SITES_SUPERSEDED;
+	return problem == FOLLOW_UNANNOUNCED ? ATTENTION_SITES_UNANNOUNCED
+					     : ATTENTION_FOLLOWS_STUCK;
+}
+
 static void add_if_stuck(void *ctx, struct follow_ref ref, const struct follow_schedule *schedule)
 {
 	struct check_step *step = ctx;
@@ -196,7 +206,7 @@ static void add_if_stuck(void *ctx, struct follow_ref ref, const struct follow_s
 	step->reads++;
 	if (follow_is_stuck(schedule))
 		findings_add_subject(
-			step->found, ATTENTION_FOLLOWS_STUCK,
+			step->found, code_of_problem(schedule->problem),
 			(struct subject){
 				.type = SUBJECT_FOLLOW,
 				.id = ref.name,

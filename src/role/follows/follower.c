@@ -4,9 +4,12 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/log.h"
 
 #define SCAN_GAP_US (100 * US_PER_MS)
 #define SCAN_SHARE  10 /* the pause after a scan, in multiples of its duration */
+#define REFRESH_US \
+	(10 * US_PER_MIN) /* another server may encrypt a new key under the earlier secret */
 
 struct due {
 	struct follow_ref ref;
@@ -34,6 +37,11 @@ struct running {
 struct follower {
 	struct follower_options options;
 	struct clock *clock;
+
+	/* For the thread that scans. */
+	uint32_t secret_version; /* under which the keys of sites were last encrypted */
+	int64_t refresh_at;      /* mono */
+
 	pthread_mutex_t lock; /* guards the rest */
 	struct queue queue;
 	struct running *running;
@@ -120,6 +128,24 @@ static void make_lanes(struct queue *q)
 	}
 }
 
+static void refresh_keys(struct follower *f)
+{
+	const struct signing vault = site_vault(f->options.visitor.access);
+	const uint32_t version = secrets_current(vault.secrets, SECRET_TOTP_KEY).version;
+	const struct job_run run = { .job = "encryption of the keys of sites" };
+	struct err err;
+
+	if (version == 0 ||
+	    (version == f->secret_version && clock_mono_us(f->clock) < f->refresh_at))
+		return;
+	if (!jobs_report(store_jobs(vault.docs.store), run, site_keys_refresh(&vault, &err), &err))
+		return;
+	if (version != f->secret_version)
+		log_info("the keys of sites are encrypted under totp_key_%u", version);
+	f->secret_version = version;
+	f->refresh_at = clock_mono_us(f->clock) + REFRESH_US;
+}
+
 static bool scan(struct follower *f, struct err *err)
 {
 	const int64_t began_us = clock_mono_us(f->clock), now_us = clock_wall_us(f->clock);
@@ -132,6 +158,7 @@ static bool scan(struct follower *f, struct err *err)
 	pause_us = pause_us < SCAN_GAP_US ? SCAN_GAP_US : pause_us;
 	if (!ok) /* a timeout of the store says nothing about the size of the schedule */
 		pause_us = US_PER_S;
+	refresh_keys(f);
 	pthread_mutex_lock(&f->lock);
 	arena_free(f->queue.mem);
 	f->queue = q;

@@ -20,3 +20,6 @@ bool name_resolver_resolve(void *resolver, const struct ipns_name *name, struct 
 
 /* A follow_measurer.  It asks one node, for at most half of `timeout_us`. */
 uint64_t name_resolver_measure(void *resolver, const struct cid *root);
+
+/* The same nodes, for sites. */
+struct site_network name_resolver_network(struct name_resolver *resolver);
