@@ -51,6 +51,7 @@ service = declare_dependency(
     'follows/follows.c',
     'follows/ipns_key.c',
     'follows/notice.c',
+    'follows/publish.c',
     'follows/schedule.c',
     'follows/site.c',
     'follows/site_keys.c',

@@ -118,7 +118,7 @@ struct pins_call author_pins_call(struct author_call *call)
 {
 	return (struct pins_call){
 		.owner = call->follow->owner,
-		.route = SLICE_LIT("follow"),
+		.route = SLICE_LIT(FOLLOW_ROUTE),
 		.reason = SLICE_LIT(REASON_FOLLOW),
 		.guard = { .ctx = call,
 			   .permit = permit,

@@ -10,6 +10,8 @@
 #include "service/audit/audit.h"
 #include "service/follows/follow.h"
 
+#define FOLLOW_ROUTE "follow" /* the scope of the idempotency keys of versions */
+
 /* What is kept of a caller.  A follow outlives the caller's session or token. */
 struct follow_author follow_author_of(const struct principal *who, struct ip address,
 				      int64_t now_us);

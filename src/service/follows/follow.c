@@ -94,6 +94,16 @@ bool follow_add_version(struct follow *f, int64_t serial, struct ulid pin, int64
 	return true;
 }
 
+void follow_take_made(void *made, struct follow *f)
+{
+	struct follow_made *m = made;
+
+	m->used = m->result->outcome == PINS_DONE &&
+		  follow_add_version(f, m->serial, m->result->request_id, m->now_us);
+	if (f->serial == m->serial)
+		f->wanted.len = 0;
+}
+
 void follow_see_states(struct follow *f, const struct follow *seen)
 {
 	size_t kept = 0;

@@ -45,6 +45,15 @@ struct pin_ask follow_wanted_ask(const struct follow *f, struct owner_credit *le
  * follow has no use for that pin. */
 bool follow_add_version(struct follow *f, int64_t serial, struct ulid pin, int64_t now_us);
 
+struct follow_made { /* the result of the request for the target `serial` */
+	int64_t serial, now_us;
+	const struct pins_result *result;
+	bool used; /* the follow lists the pin */
+};
+
+/* Takes in a struct follow_made.  That target is no longer wanted, whatever the result is. */
+void follow_take_made(void *made, struct follow *f);
+
 /* Copies the states of the versions that `seen` also has, and drops those that are gone. */
 void follow_see_states(struct follow *f, const struct follow *seen);
 

@@ -79,6 +79,10 @@ static enum doc_step put_follow(void *ctx, struct doc_edit *edit)
 		return DOC_KEEP;
 	if (!edit->exists || !follow_decode(edit->body, p->mem, p->stored, &ignored))
 		*p->stored = *p->given;
+	else if (follow_is_site(p->stored) || follow_is_site(p->given))
+		p->outcome = FOLLOW_KEPT;
+	if (p->outcome == FOLLOW_KEPT)
+		return DOC_KEEP;
 	p->valid = pin_ask_inherit(&pin, &p->stored->pin.settings, SETTING_GATEWAY, p->mem,
 				   &(unsigned){ 0 }, p->err);
 	if (!p->valid)

@@ -25,7 +25,12 @@ bool follows_list(const struct documents *docs, struct follow_ref after, size_t 
 bool follows_read_states(const struct documents *docs, struct follow *f, struct arena *mem,
 			 const struct owner_pin **pins, struct err *err) MUST_CHECK;
 
-enum follow_put { FOLLOW_CREATED, FOLLOW_CHANGED, FOLLOW_TOO_MANY };
+enum follow_put {
+	FOLLOW_CREATED,
+	FOLLOW_CHANGED,
+	FOLLOW_TOO_MANY,
+	FOLLOW_KEPT /* it exists, and it or the new one is a site */
+};
 
 /* Stores a new follow unless its owner has `max`.  If the owner follows the name already, only the
  * interval, `keep`, `max_size`, the pin options and the author are taken from `f`, and an opt-out of

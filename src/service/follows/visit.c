@@ -88,22 +88,6 @@ static bool remove_pin(struct visit *v, struct ulid pin, struct pins_result *res
 
 /* ---- pinning a target ---- */
 
-struct made {
-	int64_t serial, now_us;
-	const struct pins_result *result;
-	bool used;
-};
-
-static void record_pin(void *ctx, struct follow *f)
-{
-	struct made *m = ctx;
-
-	m->used = m->result->outcome == PINS_DONE &&
-		  follow_add_version(f, m->serial, m->result->request_id, m->now_us);
-	if (f->serial == m->serial)
-		f->wanted.len = 0;
-}
-
 static bool create_pin(struct visit *v, struct pins_result *result, struct err *err)
 {
 	struct author_call author = { v->by->access, v->by->audit, v->f, ACTION_PINS_WRITE };
@@ -122,7 +106,9 @@ static bool create_pin(struct visit *v, struct pins_result *result, struct err *
 static bool pin_wanted(struct visit *v, struct err *err)
 {
 	struct pins_result result, removal;
-	struct made made = { v->f->serial, now_of(v), &result };
+	struct follow_made made = { .serial = v->f->serial,
+				    .now_us = now_of(v),
+				    .result = &result };
 
 	if (!v->exists || v->f->wanted.len == 0)
 		return true;
@@ -132,7 +118,7 @@ static bool pin_wanted(struct visit *v, struct err *err)
 		return true;
 	if (result.outcome != PINS_DONE)
 		note_refusal(v, "pin", &v->f->wanted, result.why);
-	if (!change(v, record_pin, &made, err))
+	if (!change(v, follow_take_made, &made, err))
 		return false;
 	/* A new pin that no follow lists would stay for ever. */
 	return result.outcome != PINS_DONE || result.replayed || made.used ||
