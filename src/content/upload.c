@@ -232,14 +232,21 @@ struct upload *upload_new(const struct upload_request *request, struct arena *me
 	return u;
 }
 
+static bool has_predecessor(const struct upload_options *o)
+{
+	return o->replaced || !ulid_is_zero(&o->ask.previous_version);
+}
+
 static const char *conflict_in(const struct upload_options *o)
 {
 	if (o->car && o->wrap)
 		return "a CAR cannot be wrapped in a directory";
 	if (o->only_hash && (o->car || o->replaced))
 		return "only-hash cannot be combined with format=car or replace";
-	if (o->delta && (!o->car || !o->replaced))
-		return "delta requires format=car and replace";
+	if (o->is_version && (o->only_hash || o->replaced))
+		return "publish cannot be combined with only-hash or replace";
+	if (o->delta && (!o->car || !has_predecessor(o)))
+		return "delta requires format=car and replace, or a site that has a version";
 	if (!o->car && (o->root || o->name_roots))
 		return "root and name-roots require format=car";
 	return o->root && root_is_placeholder(o->root)

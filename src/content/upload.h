@@ -53,6 +53,8 @@ struct upload_options {
 	enum upload_names names;
 	const struct cid *root;      /* of CARs, instead of those in their headers; may be NULL */
 	const struct ulid *replaced; /* the pin that `pin` replaces; may be NULL */
+	bool is_version; /* of a site, so it has one root, and a delta builds on ask.previous_version */
+	struct owner_credit leaving; /* as in struct pins_call */
 	const char *add_query; /* further options of Kubo's command, each with a leading '&' */
 	enum import_profile profile; /* supplies the options of files that `add_query` lacks */
 	struct pin_ask ask;          /* without the CID */

@@ -157,6 +157,11 @@ static bool find_roots(struct upload *u, struct err *err)
 		return err_set(err, ERR_INVALID,
 			       "the CAR names no root; name one with root=CID (--root), or send it "
 			       "together with the part that does");
+	if (o->is_version && u->n_roots > 1)
+		return err_set(
+			err, ERR_INVALID,
+			"a site has one root, and the CAR has %zu; name one with root=CID (--root)",
+			u->n_roots);
 	if (o->replaced && u->n_roots > 1)
 		return err_set(err, ERR_INVALID,
 			       "%zu roots cannot replace one pin; name one with root=CID (--root)",

@@ -187,6 +187,23 @@ def unfollow(c):
     return c.v1("DELETE", f"/v1/follows/old.{c.owner}.example?unpin=true")
 
 
+@path("POST /v1/sites/{label}", "create")
+def publish(c):
+    return c.v1("POST", "/v1/sites/by-cid", {"cid": c.new, "pin": {"name": "n"}})
+
+
+@path("POST /v1/add", "create")
+def publish_upload(c):
+    reply = c.test.p.ask("POST", "/v1/add", key=c.key, raw=form(c.data), headers=FORM, publish="uploaded", name="n",
+                         **{"cid-version": 1})
+    return reply.json.get("code")
+
+
+@path("POST /v1/sites/{label}/rollback", "remove")
+def roll_back(c):
+    return c.v1("POST", "/v1/sites/n/rollback", {})
+
+
 @path("POST /v1/migration/pins", "import")
 def migrate(c):
     export = c.test.dir / "export.ndjson"
@@ -199,7 +216,7 @@ def migrate(c):
 OTHER_WRITES = {"POST /v1/migration/peers", "POST /v1/migration/accounts", "POST /v1/migration/finish"}
 OTHER_WRITES |= {"POST /v1/migration/source", "POST /v1/migration/rows"}
 OTHER_WRITES |= {"POST /v1/store/restored", "POST /v1/clock/confirm", "POST /v1/pins/{id}/verify"}
-OTHER_WRITES |= {"GET /v1/add/settings"}
+OTHER_WRITES |= {"GET /v1/add/settings", "POST /v1/follows/{name}/check"}
 READING_RPCS = {"pinfold.v1.Pins/Get", "pinfold.v1.Pins/List", "pinfold.v1.Pins/Watch"}
 
 
@@ -268,6 +285,9 @@ class Gate(servers.Story):
             cls.cases[owner][[call for *_, call in PATHS].index(follow)].data = f"new.{owner}.example".encode()
             cls.put_block(f"old.{owner}.example".encode())
             cls.p.cli("follow", "add", f"old.{owner}.example", "--name", "n", "--wait", PINFOLD_KEY=key)
+            for _ in range(2):
+                version = {"cid": cls.put_block(os.urandom(20))}
+                until(lambda v=version, k=key: cls.p.ask("POST", "/v1/sites/n", v, k).status == 200, "it is published")
 
     @classmethod
     def pins(cls, owner):

@@ -307,7 +307,8 @@ route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy,
 route_handler v1_get_gateway, v1_put_gateway;
 route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
 route_handler v1_add, v1_add_settings;
-route_handler v1_list_follows, v1_add_follow, v1_get_follow, v1_remove_follow;
+route_handler v1_list_follows, v1_add_follow, v1_get_follow, v1_check_follow, v1_remove_follow;
+route_handler v1_publish_site, v1_roll_back_site, v1_export_site_key, v1_import_site_key;
 route_handler v1_slo, v1_attention, v1_summary, v1_count_overdue, v1_bulk_parse;
 route_handler v1_events, v1_unbind_peer;
 route_handler v1_store_backup, v1_stream_backup, v1_store_check;

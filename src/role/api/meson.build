@@ -103,6 +103,7 @@ api = declare_dependency(
     'v1/v1_summary.c',
     'v1/v1_bulk_parse.c',
     'v1/v1_sessions.c',
+    'v1/v1_sites.c',
     'v1/v1_slo.c',
     'v1/v1_store.c',
     'v1/v1_throttles.c',

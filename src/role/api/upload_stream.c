@@ -205,13 +205,16 @@ static const char *header_text(const struct call *c, const char *name)
 
 static struct upload_request request_of(struct call *c, const struct upload_options *options)
 {
+	struct pins_call call = call_pins(c);
+
+	call.leaving = options->leaving;
 	return (struct upload_request){
 		.pins = c->api->options.pins,
 		.pool = c->api->node_pool,
 		.shared = c->api->upload_shared,
 		.max_bytes = c->api->options.max_upload,
 		.keep_free_bytes = c->api->options.keep_free_bytes,
-		.call = call_pins(c),
+		.call = call,
 		.options = *options,
 		.content_type = header_text(c, "Content-Type"),
 		.announced_bytes = strtoull(header_text(c, "Content-Length"), NULL, 10),

@@ -169,6 +169,10 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 	owners_settle(pins->owners, call->owner, v.gate.reserved, 0);
 	if (!ok || v.entries->settled)
 		return ok;
+	if (!ulid_is_zero(&ask->previous_version) &&
+	    !store_find(pins->options.store, call->owner, ask->previous_version, mem,
+			&v.entries->row, err))
+		return false;
 	if (!predecessor_prefer_nodes(pins->options.store, v.entries->row, &v.entries->item.ask,
 				      mem, err))
 		return false;

@@ -1,7 +1,6 @@
 #include "role/api/ipfs_gateway/target.h"
 
 #include <ctype.h>
-#include <strings.h>
 
 #include "content/byte_range.h"
 #include "content/dag_path.h"
@@ -118,14 +117,40 @@ bool gateway_target_set_path(struct gateway_target *target, struct slice path, s
 	return slice_starts_with(path, "/") && clean_path(target, mem);
 }
 
-static bool url_has_host(const char *url, const char *name)
+struct slice gateway_url_host(const char *url)
 {
 	const char *host = strstr(url, "://");
 
-	if (!host)
-		return false;
-	host += strlen("://");
-	return strcspn(host, ":/") == strlen(name) && strncasecmp(host, name, strlen(name)) == 0;
+	host = host ? host + strlen("://") : "";
+	return SLICE_OF(host, *host == '[' ? strcspn(host, "]") + (strchr(host, ']') != NULL)
+					   : strcspn(host, ":/"));
+}
+
+static bool url_has_host(const char *url, const char *name)
+{
+	return *url && http_name_is(gateway_url_host(url), name);
+}
+
+const char *gateway_url_of_host(const char *host, const char *public_url, struct arena *mem)
+{
+	const struct slice own = gateway_url_host(public_url);
+	const char *port = (const char *)own.ptr + own.len;
+
+	return arena_printf(mem, "%s://%s%.*s/",
+			    slice_starts_with(slice_str(public_url), "http:") ? "http" : "https",
+			    host, (int)strcspn(port, "/"), port);
+}
+
+const char *gateway_url_of_key(const struct ipns_name *key, const char *domain,
+			       const char *public_url, struct arena *mem)
+{
+	if (!*public_url)
+		return arena_printf(mem, "ipns://%s/", key->text);
+	if (*domain)
+		return gateway_url_of_host(arena_printf(mem, "%s.ipns.%s", key->text, domain),
+					   public_url, mem);
+	return arena_printf(mem, "%s%sipns/%s/", public_url,
+			    slice_ends_with(slice_str(public_url), "/") ? "" : "/", key->text);
 }
 
 enum gateway_host_kind gateway_host_kind(const char *host, const char *domain,

@@ -36,6 +36,16 @@ bool gateway_target_parse(struct slice host, struct slice path, const char *doma
 bool gateway_target_set_path(struct gateway_target *target, struct slice path,
 			     struct arena *mem) MUST_CHECK;
 
+/* The host of a URL, which points into it; empty if there is none. */
+struct slice gateway_url_host(const char *url);
+
+/* The URL of a host that the gateway serves, with the scheme and the port of `public_url`. */
+const char *gateway_url_of_host(const char *host, const char *public_url, struct arena *mem);
+
+/* The address of a published name.  Without `public_url` it is an ipns:// URL. */
+const char *gateway_url_of_key(const struct ipns_name *key, const char *domain,
+			       const char *public_url, struct arena *mem);
+
 enum gateway_host_kind {
 	GATEWAY_HOST_FOREIGN,
 	GATEWAY_HOST_OWN,   /* gateway.domain, or the host of gateway.public_url */

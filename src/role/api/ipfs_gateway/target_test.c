@@ -237,6 +237,22 @@ static void a_host_is_the_gateways_own_below_it_or_foreign(void **state UNUSED)
 	assert_int_equal(gateway_host_kind("a.xy.test", "gw.test", ""), GATEWAY_HOST_FOREIGN);
 }
 
+static void a_published_name_has_the_best_address_that_is_configured(void **state UNUSED)
+{
+	static const char *const rows[][3] = {
+		{ "gw.test", "", "ipns://k/" },
+		{ "", "https://a.test/b/", "https://a.test/b/ipns/k/" },
+		{ "gw.test", "https://gw.test", "https://k.ipns.gw.test/" },
+		{ "localhost", "http://[::1]:9488/", "http://k.ipns.localhost:9488/" },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+		assert_string_equal(gateway_url_of_key(&(struct ipns_name){ .text = "k" },
+						       rows[i][0], rows[i][1], mem),
+				    rows[i][2]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -249,6 +265,7 @@ int main(void)
 		cmocka_unit_test(a_reply_for_a_name_stays_below_it_and_expires),
 		cmocka_unit_test(the_content_path_of_a_reply_is_below_the_name),
 		cmocka_unit_test(a_host_is_the_gateways_own_below_it_or_foreign),
+		cmocka_unit_test(a_published_name_has_the_best_address_that_is_configured),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

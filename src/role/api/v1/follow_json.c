@@ -1,6 +1,8 @@
 #include "role/api/v1/follow_json.h"
 
+#include "content/published.h"
 #include "model/duration.h"
+#include "role/api/ipfs_gateway/target.h"
 #include "role/api/pin_reply.h"
 #include "role/api/v1/v1_billing.h"
 #include "service/pins/pin_ask.h"
@@ -9,11 +11,13 @@
 /* ---- reading ---- */
 
 /* The options are those of a PinCreate, so they are read as one, for the empty block. */
-static bool read_pin(const json_t *options, struct arena *mem, struct pin_ask *out, struct err *err)
+bool follow_read_pin(const json_t *options, struct arena *mem, struct pin_ask *out, struct err *err)
 {
 	CLEANUP(json_decref) json_t *create = options ? json_deep_copy(options) : json_object();
 	struct pin_ask ask;
 
+	if (!json_is_object(create))
+		return err_set(err, ERR_INVALID, "pin must be an object");
 	if (json_object_get(create, "cid"))
 		return err_set(err, ERR_INVALID, "pin.cid cannot be set; the name decides it");
 	json_object_set_new(create, "cid", json_string("bafkqaaa"));
@@ -62,7 +66,7 @@ bool follow_read(const json_t *body, int64_t min_interval_us, struct arena *mem,
 	out->max_size = (uint64_t)m.max_size;
 	return ipns_name_parse(m.name, &out->name, err) &&
 	       read_every(m.every, min_interval_us, &out->every_us, err) &&
-	       read_pin(m.pin, mem, &out->pin, err);
+	       follow_read_pin(m.pin, mem, &out->pin, err);
 }
 
 /* ---- writing ---- */
@@ -102,17 +106,78 @@ static void write_versions(struct json_writer *w, const struct follow *f,
 	for (size_t i = f->n_versions; i-- > 0;) {
 		char id[ULID_TEXT_MAX];
 
-		if (!pins[i])
+		if (!pins[i] || f->versions[i].is_dropped)
 			continue;
 		ulid_text(&pins[i]->request_id, id);
 		json_begin_object(w);
 		json_key_cstr(w, "id", id);
+		if (follow_is_site(f))
+			json_key_i64(w, "number", f->versions[i].number);
 		json_key_cid(w, pins[i]->cid, 0);
 		json_key_cstr(w, "status", pin_status_name((enum pin_status)pins[i]->status));
 		json_key_time(w, "found", f->versions[i].found_at);
+		json_key_time_if(w, "expires", pins[i]->expires_at);
 		json_end_object(w);
 	}
 	json_end_array(w);
+}
+
+static void write_domains(const struct call *c, struct json_writer *w, const struct site *site)
+{
+	json_key(w, "domains");
+	json_begin_array(w);
+	for (const struct site_domain *d = site->domains; d < site->domains + site->n_domains;
+	     d++) {
+		json_begin_object(w);
+		json_key_cstr(w, "name", d->name.text);
+		json_key_cstr(w, "url",
+			      gateway_url_of_host(d->name.text, c->api->options.gateway.public_url,
+						  c->mem));
+		json_key_bool(w, "verified", d->verified_at > 0);
+		json_key_str_if(w, "error", slice_str(d->error));
+		json_end_object(w);
+	}
+	json_end_array(w);
+}
+
+/* `pin` is that of the served version, or NULL. */
+static bool write_site(struct call *c, struct json_writer *w, const struct follow *f,
+		       const struct owner_pin *pin, struct err *err)
+{
+	const struct api_gateway *gateway = &c->api->options.gateway;
+	bool is_allowed;
+
+	if (!published_owner(c->api->published, f->owner, &is_allowed, err))
+		return false;
+	json_key(w, "site");
+	json_begin_object(w);
+	json_key_cstr(w, "label", f->site.label.text);
+	json_key_i64(w, "serial", f->serial);
+	if (pin)
+		json_key_i64(w, "version", f->site.served);
+	json_key_cstr(w, "url",
+		      gateway_url_of_key(&f->name, gateway->domain, gateway->public_url, c->mem));
+	json_key_str_if(w, "gateway_host",
+			*gateway->domain ? slice_str(gateway->domain)
+					 : gateway_url_host(gateway->public_url));
+	if (!is_allowed || (pin && pin_meta_opts_out(pin->meta)))
+		json_key_cstr(w, "hidden_by", is_allowed ? "opt_out" : "ban");
+	json_key_time_if(w, "valid_until", f->site.record.valid_until);
+	json_key_time_if(w, "announced", f->site.announced_at);
+	write_domains(c, w, &f->site);
+	json_end_object(w);
+	return true;
+}
+
+/* Of a site, it is the version that all gateways are known to serve. */
+static const struct follow_version *shown_version(const struct follow *f)
+{
+	if (!follow_is_site(f))
+		return follow_newest_pinned(f);
+	for (size_t i = 0; i < f->n_versions; i++)
+		if (f->versions[i].number == f->site.served && f->versions[i].state != VERSION_GONE)
+			return &f->versions[i];
+	return NULL;
 }
 
 struct status {
@@ -161,27 +226,20 @@ static bool status_of(struct call *c, const struct follow *f, const struct follo
 	       fetch_error(c, newest, &out->error, err);
 }
 
-bool follow_write(struct call *c, struct json_writer *w, struct follow_ref ref, bool *found,
-		  struct err *err)
+bool follow_write(struct call *c, struct json_writer *w, struct follow *f, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct owner_pin *pins[FOLLOW_VERSIONS_MAX] = { 0 };
 	const struct follow_version *current;
 	struct follow_schedule s;
 	struct status status;
-	struct follow *f;
 
-	if (!follows_get(DOCS(c), ref, mem, &f, err))
-		return false;
-	*found = f != NULL;
-	if (!f)
-		return true;
 	if (!follows_read_states(DOCS(c), f, mem, pins, err) ||
-	    !schedule_get(DOCS(c), ref, mem, &s, err) ||
-	    !status_of(c, f, &s, pins[f->n_versions > 0 ? f->n_versions - 1 : 0], mem, &status,
-		       err))
+	    !schedule_get(DOCS(c), follow_ref_of(f), mem, &s, err) ||
+	    !status_of(c, f, &s, follow_newest(f) ? pins[follow_newest(f) - f->versions] : NULL,
+		       mem, &status, err))
 		return false;
-	current = follow_newest_pinned(f);
+	current = shown_version(f);
 	json_begin_object(w);
 	json_key_cstr(w, "name", f->name.text);
 	json_key_cstr(w, "status", status.name);
@@ -199,6 +257,9 @@ bool follow_write(struct call *c, struct json_writer *w, struct follow_ref ref, 
 	json_key_time_if(w, "resolved", s.resolved_at);
 	write_options(w, &f->pin);
 	write_versions(w, f, pins);
+	if (follow_is_site(f) &&
+	    !write_site(c, w, f, current ? pins[current - f->versions] : NULL, err))
+		return false;
 	json_end_object(w);
 	return true;
 }

@@ -9,6 +9,10 @@
 bool follow_read(const json_t *body, int64_t min_interval_us, struct arena *mem, struct follow *out,
 		 struct err *err) MUST_CHECK;
 
-/* Writes a follow with the current states of its versions, or nothing if it is not *found. */
-bool follow_write(struct call *c, struct json_writer *w, struct follow_ref ref, bool *found,
+/* Reads a FollowPin, which may be NULL. */
+bool follow_read_pin(const json_t *options, struct arena *mem, struct pin_ask *out,
+		     struct err *err) MUST_CHECK;
+
+/* Reads the states of its versions, and writes a Follow. */
+bool follow_write(struct call *c, struct json_writer *w, struct follow *f,
 		  struct err *err) MUST_CHECK;

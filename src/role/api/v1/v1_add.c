@@ -6,6 +6,7 @@
 #include "net/url.h"
 #include "role/api/pin_json.h"
 #include "role/api/upload_stream.h"
+#include "role/api/v1/v1_sites.h"
 
 #define REPORT_WAIT_US (3 * US_PER_S)
 #define FINE_PAUSE_US  16000U
@@ -127,7 +128,32 @@ static bool own_option(struct upload_options *o, struct slice name, struct slice
 	return upload_option(o, name, value, mem, known, err);
 }
 
-static bool read_query(struct call *c, json_t *pin, struct upload_options *o, struct err *err)
+struct site_query {
+	struct slice label; /* its pointer is NULL without `publish` */
+	json_t *settings;   /* as v1_site_begin() takes them */
+};
+
+/* False if the parameter is not about a site. */
+static bool take_site_option(struct site_query *site, struct slice name, struct slice value,
+			     struct arena *mem)
+{
+	if (slice_eq_str(name, "publish"))
+		site->label = arena_copy(mem, value);
+	else if (slice_eq_str(name, "keep") || slice_eq_str(name, "base"))
+		json_object_setn_new(site->settings, (const char *)name.ptr, name.len,
+				     number_of(value, mem));
+	else if (!slice_eq_str(name, "domain"))
+		return false;
+	else if (slice_eq_str(value, "none"))
+		container(site->settings, "domains", json_array);
+	else
+		json_array_append_new(container(site->settings, "domains", json_array),
+				      text_of(value));
+	return true;
+}
+
+static bool read_query(struct call *c, json_t *pin, struct site_query *site,
+		       struct upload_options *o, struct err *err)
 {
 	struct slice rest = c->req->query, name, value;
 	struct pin_ask ask;
@@ -135,6 +161,8 @@ static bool read_query(struct call *c, json_t *pin, struct upload_options *o, st
 	bool known;
 
 	while ((next = url_query_next(c->mem, &rest, &name, &value, err)) == URL_PARAM) {
+		if (take_site_option(site, name, value, c->mem))
+			continue;
 		if (!own_option(o, name, value, c->mem, &known, err) ||
 		    (!known && !take_pin_option(pin, (const char *)arena_copy(c->mem, name).ptr,
 						value, c->mem, err)))
@@ -153,7 +181,20 @@ static bool read_query(struct call *c, json_t *pin, struct upload_options *o, st
 struct adding {
 	struct call *c;
 	const struct ulid *replaced; /* may be NULL */
+	struct publishing *site;     /* that gets the upload as a version; may be NULL */
 };
+
+static bool publish_upload(const struct adding *a, const struct pins_call *call,
+			   const struct pin_ask *ask, struct pins_result *result, struct err *err)
+{
+	struct store *store = a->c->api->options.store;
+
+	if (!publish_version(a->site, call, ask, result, err))
+		return false;
+	if (call->dry_run || result->outcome != PINS_DONE)
+		return true;
+	return v1_site_end(a->c, a->site, err) && store_sync(store, store_mark(store), err);
+}
 
 static bool store_pin(void *ctx, const struct pins_call *call, const struct pin_ask *ask,
 		      struct pins_result *result, struct err *err)
@@ -162,6 +203,8 @@ static bool store_pin(void *ctx, const struct pins_call *call, const struct pin_
 	const struct api_options *o = &a->c->api->options;
 	uint64_t mark;
 
+	if (a->site)
+		return publish_upload(a, call, ask, result, err);
 	return (a->replaced ? pins_replace(o->pins, call, *a->replaced, ask, a->c->mem, result,
 					   &mark, err)
 			    : pins_create(o->pins, call, ask, 1, a->c->mem, result, &mark, err)) &&
@@ -234,16 +277,31 @@ static bool has_car_type(const struct call *c)
 			media_type_is(*type, "application/car"));
 }
 
-static bool read_options(struct call *c, struct upload_options *out, struct err *err)
+/* If out->is_version is set and *site is NULL, the call was replied to. */
+static bool read_options(struct call *c, struct upload_options *out, struct publishing **site,
+			 struct err *err)
 {
-	json_t *pin = json_object();
-	bool ok;
+	CLEANUP(json_decref) json_t *settings = json_object();
+	CLEANUP(json_decref) json_t *pin = json_object();
+	struct site_query query = { .settings = settings };
 
+	*site = NULL;
 	*out = (struct upload_options){ .car = has_car_type(c),
 					.profile = c->api->options.upload_profile };
-	ok = read_query(c, pin, out, err);
-	json_decref(pin);
-	return ok;
+	if (!read_query(c, pin, &query, out, err))
+		return false;
+	if (!query.label.ptr)
+		return json_object_size(settings) == 0 ||
+		       err_set(err, ERR_INVALID,
+			       "keep, base and domain require publish, the name of a site");
+	out->is_version = true;
+	if (!v1_site_begin(c, query.label, settings, &out->ask, site, err))
+		return false;
+	if (*site) {
+		out->ask = (*site)->ask;
+		out->leaving = (*site)->leaving;
+	}
+	return true;
 }
 
 bool v1_add(struct call *c, struct err *err)
@@ -253,20 +311,25 @@ bool v1_add(struct call *c, struct err *err)
 		.ctx = a, .pin = store_pin, .done = done, .failed = failed
 	};
 	struct upload_options options;
+	struct publishing *site;
 	struct slice key;
 
-	if (!read_options(c, &options, err))
+	if (!read_options(c, &options, &site, err))
 		return false;
-	if (!call_key(c, &key))
+	if ((options.is_version && !site) || !call_key(c, &key))
 		return true;
-	options.ask.key = arena_copy(c->mem, key);
-	*a = (struct adding){ .c = c, .replaced = options.replaced };
+	if (!site) /* a site knows a repetition by its content */
+		options.ask.key = arena_copy(c->mem, key);
+	*a = (struct adding){ .c = c, .replaced = options.replaced, .site = site };
 	return upload_stream(c, &options, face, err);
 }
 
 bool v1_add_settings(struct call *c, struct err *err)
 {
 	struct upload_options options;
+	struct publishing *site;
 
-	return read_options(c, &options, err) && upload_reply_settings(c, &options, err);
+	if (!read_options(c, &options, &site, err))
+		return false;
+	return (options.is_version && !site) || upload_reply_settings(c, &options, err);
 }
