@@ -37,6 +37,8 @@ enum exit_code cmd_auth(struct invocation *in);
 enum exit_code cmd_billing(struct invocation *in);
 
 /* cmd_follow.c */
+enum exit_code cmd_publish(struct invocation *in);
+enum exit_code cmd_follow_check(struct invocation *in);
 enum exit_code cmd_follow_add(struct invocation *in);
 enum exit_code cmd_follow_ls(struct invocation *in);
 enum exit_code cmd_follow_rm(struct invocation *in);

@@ -5,7 +5,7 @@
 /* clang-format off */
 const struct help_section help_sections[] = {
 	{ "Content and pins",
-	  { "add", "cat", "get", "ls", "link", "pin", "follow", "gateway", "watch",
+	  { "add", "publish", "cat", "get", "ls", "link", "pin", "follow", "gateway", "watch",
 	    "console" } },
 	{ "Nodes and health",
 	  { "status", "peer", "drift", "rebalance", "resume", "slo", "buckets", "throttle" } },
@@ -31,6 +31,7 @@ const struct help_starter help_starters[] = {
 	{ "console", "Print a sign-in link for the web console." },
 	{ "", "" },
 	{ "add PATH...", "Upload files and pin them." },
+	{ "publish DIR --name NAME", "Publish a website." },
 	{ "pin add CID...", "Pin content that is on IPFS." },
 	{ "pin ls", "List pins." },
 	{ "pin get NAME", "Show a pin and its copies." },

@@ -127,6 +127,13 @@ void say_empty(struct client *client, const char *what)
 enum exit_code print_pages(struct client *client, const char *path, const char *name,
 			   const struct column *columns, size_t n)
 {
+	return print_prepared_pages(client, path, name, columns, n, NULL);
+}
+
+enum exit_code print_prepared_pages(struct client *client, const char *path, const char *name,
+				    const struct column *columns, size_t n,
+				    page_prepare_fn *prepare)
+{
 	struct arena *mem = client->in->mem;
 	const char *cursor = "";
 	size_t shown = 0;
@@ -140,6 +147,8 @@ enum exit_code print_pages(struct client *client, const char *path, const char *
 
 		if (code)
 			return code;
+		if (prepare)
+			prepare(client, page);
 		print_rows(client, json_object_get(page, name), columns, n);
 		shown += json_array_size(json_object_get(page, name));
 		cursor = client_escape(client, member(mem, page, "next", ""));

@@ -40,6 +40,12 @@ void print_object(struct client *client, const json_t *object, const struct colu
 enum exit_code print_pages(struct client *client, const char *path, const char *name,
 			   const struct column *columns, size_t n);
 
+/* The same, with a function that may change each page before it is printed. */
+typedef void page_prepare_fn(struct client *client, json_t *page);
+enum exit_code print_prepared_pages(struct client *client, const char *path, const char *name,
+				    const struct column *columns, size_t n,
+				    page_prepare_fn *prepare);
+
 /* One call for each argument: `path` with `behind` after the escaped argument.  Prints what
  * comes back as objects. */
 enum exit_code call_each(struct invocation *in, const char *method, const char *path,

@@ -41,6 +41,8 @@ cli = declare_dependency(
     'cmd/cmd_cql.c',
     'cmd/cmd_cql_check.c',
     'cmd/cmd_follow.c',
+    'cmd/cmd_publish.c',
+    'cmd/site_key_file.c',
     'cmd/cmd_gateway.c',
     'gateway_ban.c',
     'cmd/cmd_help.c',

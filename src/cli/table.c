@@ -408,12 +408,13 @@ enum tone tone_of(const char *state)
 		const char *word;
 		enum tone tone;
 	} tones[] = {
-		{ "pinned", TONE_GOOD },  { "up", TONE_GOOD },        { "ok", TONE_GOOD },
-		{ "queued", TONE_BUSY },  { "pinning", TONE_BUSY },   { "expiring", TONE_BUSY },
-		{ "suspect", TONE_BUSY }, { "draining", TONE_BUSY },  { "drained", TONE_BUSY },
-		{ "paused", TONE_BUSY },  { "failed", TONE_BAD },     { "error", TONE_BAD },
-		{ "down", TONE_BAD },     { "dead", TONE_BAD },       { "revoked", TONE_BAD },
-		{ "expired", TONE_BAD },  { "unresolved", TONE_BAD }, { "refused", TONE_BAD },
+		{ "pinned", TONE_GOOD },    { "up", TONE_GOOD },        { "ok", TONE_GOOD },
+		{ "queued", TONE_BUSY },    { "pinning", TONE_BUSY },   { "expiring", TONE_BUSY },
+		{ "suspect", TONE_BUSY },   { "draining", TONE_BUSY },  { "drained", TONE_BUSY },
+		{ "paused", TONE_BUSY },    { "failed", TONE_BAD },     { "error", TONE_BAD },
+		{ "down", TONE_BAD },       { "dead", TONE_BAD },       { "revoked", TONE_BAD },
+		{ "expired", TONE_BAD },    { "unresolved", TONE_BAD }, { "unserved", TONE_BAD },
+		{ "superseded", TONE_BAD }, { "refused", TONE_BAD },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(tones); i++)

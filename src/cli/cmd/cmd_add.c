@@ -7,6 +7,7 @@
 #include "base/counted.h"
 #include "base/text_input.h"
 #include "cli/client.h"
+#include "cli/cmd/cmd_add.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/cmd_pin_care.h"
 #include "cli/cmd/pin_replace.h"
@@ -26,9 +27,10 @@
 struct adding {
 	struct client *client;
 	struct invocation *in;
-	const char *query;    /* that all uploads share */
-	const char *replaced; /* a pin id, or NULL */
-	bool builds;          /* the client can build the DAG, with `build` */
+	const char *query;              /* that all uploads share */
+	const char *replaced;           /* a pin id, or NULL */
+	struct version_upload *version; /* of a site, which keeps the replaced pin; may be NULL */
+	bool builds;                    /* the client can build the DAG, with `build` */
 	struct build_options build;
 	off_t stdin_at;
 	size_t together; /* paths of one request */
@@ -160,7 +162,9 @@ static const char *shared_query(const struct adding *a, json_t *options)
 		if (is_given(in, passed_on[i]))
 			add_param(a->client, &query, passed_on[i], given(in, passed_on[i]));
 	}
-	if (a->replaced) {
+	if (a->version) {
+		buf_add_str(&query, a->version->query);
+	} else if (a->replaced) {
 		add_param(a->client, &query, "replace", a->replaced);
 		add_param(a->client, &query, "inherit", "true");
 	}
@@ -311,13 +315,16 @@ static bool explain_silence(const struct upload *u)
 static void print_result(const struct adding *a, const struct upload *u, json_t *pin)
 {
 	struct arena *mem = u->files.mem;
+	const char *summary = arena_printf(mem, "Sent %" PRIu64 " of %s (%s).", u->sent_files,
+					   counted(u->files.n_files, "file|files").text,
+					   size_text((double)u->send.sent, mem));
 
 	note_skips(&u->files.hidden_skips, "hidden", " Use --hidden to include them.", mem);
 	note_skips(&u->files.ignored_skips, "ignored", "", mem);
-	if (a->replaced)
-		(void)fprintf(stderr, "Sent %" PRIu64 " of %s (%s).\n", u->sent_files,
-			      counted(u->files.n_files, "file|files").text,
-			      size_text((double)u->send.sent, mem));
+	if (a->version)
+		a->version->summary = arena_printf(a->in->mem, "%s", summary);
+	else if (a->replaced)
+		(void)fprintf(stderr, "%s\n", summary);
 	if (!is_given(a->in, "only-hash")) {
 		json_array_append(a->pins, pin);
 		json_array_extend(a->pins, json_object_get(pin, "other_roots"));
@@ -538,17 +545,40 @@ static enum exit_code await_checks(struct client *client, const json_t *pins, in
 	return worst;
 }
 
+static struct adding adding_of(struct invocation *in, struct client *client, json_t *made)
+{
+	return (struct adding){ .client = client,
+				.in = in,
+				.stdin_at = lseek(STDIN_FILENO, 0, SEEK_CUR),
+				.listing = PTHREAD_MUTEX_INITIALIZER,
+				.ignore = arena_new_of(in->mem, struct ignore_rules),
+				.pins = made };
+}
+
+enum exit_code add_version(struct client *client, struct version_upload *version)
+{
+	CLEANUP(json) json_t *made = json_array();
+	struct adding a = adding_of(client->in, client, made);
+	enum exit_code code = read_rules(&a);
+
+	if (code)
+		return code;
+	a.version = version;
+	a.replaced = version->previous;
+	a.query = shared_query(&a, version->options);
+	a.builds = ask_for_settings(&a);
+	code = upload_each(&a, 1);
+	version->cid = arena_printf(a.in->mem, "%s",
+				    member(a.in->mem, json_array_get(made, 0), "cid", ""));
+	return code;
+}
+
 enum exit_code cmd_add(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *options = json_object();
 	CLEANUP(json) json_t *made = json_array();
-	struct adding a = { .client = &client,
-			    .in = in,
-			    .stdin_at = lseek(STDIN_FILENO, 0, SEEK_CUR),
-			    .listing = PTHREAD_MUTEX_INITIALIZER,
-			    .ignore = &(struct ignore_rules){ 0 },
-			    .pins = made };
+	struct adding a = adding_of(in, &client, made);
 	size_t together = is_given(in, "wrap") || is_given(in, "car") ? in->n_args : 1;
 	enum exit_code code = check_options(in, together);
 	enum exit_code checked = EXIT_DONE;

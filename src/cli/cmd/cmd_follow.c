@@ -5,6 +5,7 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
+#include "cli/outcome.h"
 #include "model/ipns.h"
 
 #define POLL_US 500000
@@ -21,6 +22,11 @@ static const struct column columns[] = {
 	{ "DETAIL", "error_detail" },
 };
 
+static bool is_label(const char *arg)
+{
+	return site_label_parse(slice_str(arg), &(struct site_label){ 0 }, &(struct err){ 0 });
+}
+
 /* The path of the follow that an argument names. */
 static enum exit_code path_of(const struct invocation *in, const char *arg, const char **path)
 {
@@ -33,6 +39,51 @@ static enum exit_code path_of(const struct invocation *in, const char *arg, cons
 	return EXIT_DONE;
 }
 
+/* The same, where it may also be the label of a site. */
+static enum exit_code path_of_any(const struct invocation *in, const char *arg, const char **path)
+{
+	*path = arena_printf(in->mem, "/v1/follows/%s", arg);
+	return is_label(arg) ? EXIT_DONE : path_of(in, arg, path);
+}
+
+static void print_site(struct client *client, const json_t *follow)
+{
+	static const struct column site_columns[] = {
+		{ "NAME", "label" },
+		{ "URL", "url" },
+		{ "STATUS", "status", COLUMN_STATE },
+		{ "HIDDEN BY", "hidden_by" },
+		{ "VERSION", "version" },
+		{ "CID", "cid" },
+		{ "KEEP", "keep" },
+		{ "ANNOUNCED", "announced", COLUMN_WHEN },
+		{ "ERROR", "error" },
+		{ "DETAIL", "error_detail" },
+	};
+	static const struct column version_columns[] = {
+		{ ">VERSION", "number" },
+		{ "PIN", "id" },
+		{ "~CID", "cid" },
+		{ "STATUS", "status", COLUMN_STATE },
+		{ "PUBLISHED", "found", COLUMN_WHEN },
+	};
+	static const struct column domain_columns[] = { { "DOMAIN", "name" },
+							{ "VERIFIED", "verified" },
+							{ "ERROR", "error" } };
+	CLEANUP(json) json_t *flat = json_deep_copy(follow);
+
+	json_object_update(flat, json_object_get(follow, "site"));
+	print_object(client, flat, site_columns, ARRAY_LEN(site_columns));
+	putchar('\n');
+	print_rows(client, json_object_get(flat, "versions"), version_columns,
+		   ARRAY_LEN(version_columns));
+	if (json_array_size(json_object_get(flat, "domains")) == 0)
+		return;
+	putchar('\n');
+	print_rows(client, json_object_get(flat, "domains"), domain_columns,
+		   ARRAY_LEN(domain_columns));
+}
+
 static void print_follow(struct client *client, const json_t *follow)
 {
 	static const struct column version_columns[] = { { "!PIN", "id" },
@@ -41,6 +92,10 @@ static void print_follow(struct client *client, const json_t *follow)
 							 { "FOUND", "found", COLUMN_WHEN } };
 	const json_t *versions = json_object_get(follow, "versions");
 
+	if (!client->json && json_object_get(follow, "site")) {
+		print_site(client, follow);
+		return;
+	}
 	print_object(client, follow, columns, ARRAY_LEN(columns));
 	if (client->json || json_array_size(versions) == 0)
 		return;
@@ -55,14 +110,39 @@ static bool is_status(const json_t *follow, const char *status)
 	return text && strcmp(text, status) == 0;
 }
 
-/* Waits for the check that the addition made due, and then for the fetch. */
+static bool is_under_way(const json_t *follow)
+{
+	if (is_status(follow, "held"))
+		return false;
+	if (!json_object_get(follow, "checked") || is_status(follow, "pinning"))
+		return true;
+	return is_status(follow, "resolving") && !json_object_get(follow, "site");
+}
+
+static enum exit_code report_domains(struct arena *mem, const json_t *follow)
+{
+	const json_t *domains = json_object_get(json_object_get(follow, "site"), "domains");
+	enum exit_code code = EXIT_DONE;
+
+	for (size_t i = 0; i < json_array_size(domains); i++) {
+		const json_t *domain = json_array_get(domains, i);
+
+		if (json_is_true(json_object_get(domain, "verified")))
+			continue;
+		(void)fprintf(stderr, "pinfold: %s does not serve the site yet: %s\n",
+			      text_cleaned(member(mem, domain, "name", "?"), mem),
+			      text_cleaned(member(mem, domain, "error", "?"), mem));
+		code = EXIT_FAILED;
+	}
+	return code;
+}
+
+/* Waits for the check that is due, and then for the fetch. */
 static enum exit_code await_version(struct client *client, const char *path, json_t **follow)
 {
 	const int64_t until_us = wait_end(client->in);
 
-	while (!is_status(*follow, "held") &&
-	       (!json_object_get(*follow, "checked") || is_status(*follow, "resolving") ||
-		is_status(*follow, "pinning"))) {
+	while (is_under_way(*follow)) {
 		json_t *seen = NULL;
 		enum exit_code code;
 
@@ -81,8 +161,9 @@ static enum exit_code await_version(struct client *client, const char *path, jso
 		*follow = seen;
 	}
 	if (is_status(*follow, "pinned"))
-		return EXIT_DONE;
-	fprintf(stderr, "pinfold: the name is followed, but: %s\n",
+		return report_domains(client->in->mem, *follow);
+	fprintf(stderr, "pinfold: %s%s\n",
+		json_object_get(*follow, "site") ? "" : "the name is followed, but: ",
 		text_cleaned(member(client->in->mem, *follow, "error", "its fetch has failed"),
 			     client->in->mem));
 	return EXIT_FAILED;
@@ -115,6 +196,50 @@ enum exit_code cmd_follow_add(struct invocation *in)
 	return code;
 }
 
+enum exit_code cmd_follow_check(struct invocation *in)
+{
+	CLEANUP(client_close) struct client client = { 0 };
+	CLEANUP(json) json_t *follow = NULL;
+	const char *path = NULL;
+	enum exit_code code = path_of_any(in, in->args[0], &path);
+
+	if (is_given(in, "timeout") && !is_given(in, "wait"))
+		return usage_error(in, "--timeout needs --wait");
+	if (!code)
+		code = client_open(in, &client);
+	if (!code)
+		code = client_call(&client, "POST", arena_printf(in->mem, "%s/check", path), NULL,
+				   &follow);
+	if (code)
+		return code;
+	if (is_given(in, "wait"))
+		code = await_version(&client, path, &follow);
+	print_follow(&client, follow);
+	if (!is_given(in, "wait"))
+		say_done(in, "Started a check; `pinfold follow ls` will show its result.");
+	return code;
+}
+
+/* A table shows a site by its label. */
+static void prepare_page(struct client *client, json_t *page)
+{
+	const json_t *follows = json_object_get(page, "follows");
+	struct arena *mem = client->in->mem;
+
+	for (size_t i = 0; !client->json && i < json_array_size(follows); i++) {
+		json_t *follow = json_array_get(follows, i),
+		       *site = json_object_get(follow, "site");
+
+		if (site) {
+			json_object_set(follow, "name", json_object_get(site, "label"));
+			json_object_del(follow, "every");
+		}
+	}
+	if (json_object_get(page, "unused_keys"))
+		say_done(client->in, "note: Keys are kept for these names, which have no site: %s",
+			 text_cleaned(member_list(mem, page, "unused_keys"), mem));
+}
+
 enum exit_code cmd_follow_ls(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
@@ -122,12 +247,12 @@ enum exit_code cmd_follow_ls(struct invocation *in)
 	const char *path = NULL;
 	enum exit_code code;
 
-	if ((in->n_args > 0 && (code = path_of(in, in->args[0], &path))) ||
+	if ((in->n_args > 0 && (code = path_of_any(in, in->args[0], &path))) ||
 	    (code = client_open(in, &client)))
 		return code;
 	if (!path) /* the detail is too long for a table */
-		return print_pages(&client, "/v1/follows", "follows", columns,
-				   ARRAY_LEN(columns) - 1);
+		return print_prepared_pages(&client, "/v1/follows", "follows", columns,
+					    ARRAY_LEN(columns) - 1, prepare_page);
 	if (!(code = client_call(&client, "GET", path, NULL, &follow)))
 		print_follow(&client, follow);
 	return code;
@@ -140,11 +265,15 @@ enum exit_code cmd_follow_rm(struct invocation *in)
 	const char *path = NULL;
 	enum exit_code code;
 
-	if ((code = path_of(in, in->args[0], &path)) || (code = client_open(in, &client)) ||
+	if ((code = path_of_any(in, in->args[0], &path)) || (code = client_open(in, &client)) ||
 	    (code = client_call(&client, "DELETE",
-				arena_printf(in->mem, "%s%s", path, unpin ? "?unpin=true" : ""),
+				arena_printf(in->mem, "%s?unpin=%s%s", path,
+					     unpin ? "true" : "false",
+					     is_given(in, "delete-key") ? "&delete_key=true" : ""),
 				NULL, NULL)))
 		return code;
+	if (is_label(in->args[0]) && !is_given(in, "delete-key"))
+		say_done(in, "Its key stays, so a site of the same name gets the same address.");
 	if (!unpin && !client.json)
 		fputs("The pins of its versions stay; remove them with `pinfold pin rm`.\n",
 		      stderr);

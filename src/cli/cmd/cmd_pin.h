@@ -22,6 +22,9 @@ struct client;
 enum exit_code pin_report_created(struct client *client, enum exit_code code, int64_t until_us,
 				  json_t **pins, size_t n);
 
+/* At a terminal, prints the state of a pin unless it is that of `before`, which may be NULL. */
+void pin_show_progress(const json_t *pin, const json_t *before);
+
 /* Waits for each of `pins` in turn, replacing it by what became of it. */
 enum exit_code pin_wait_all(struct client *client, int64_t until_us, json_t **pins, size_t n);
 

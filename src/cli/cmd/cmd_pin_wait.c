@@ -44,8 +44,7 @@ static const char *waiting_line(struct arena *mem, const json_t *pin)
 			    unfinished_lines(pin, mem));
 }
 
-/* Tells who waits at a terminal how it is, unless that is as it was. */
-static void tell_waiting(const json_t *pin, const json_t *before)
+void pin_show_progress(const json_t *pin, const json_t *before)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const char *now = waiting_line(mem, pin);
@@ -77,7 +76,7 @@ static enum exit_code wait_for(struct client *client, const char *id, int64_t un
 
 		if (code)
 			return code;
-		tell_waiting(seen, *pin);
+		pin_show_progress(seen, *pin);
 		json_decref(*pin);
 		*pin = seen;
 		status = member(client->in->mem, seen, "status", "");
@@ -97,7 +96,7 @@ enum exit_code pin_wait_all(struct client *client, int64_t until_us, json_t **pi
 	enum exit_code worst = EXIT_DONE;
 
 	for (size_t i = 0; i < n; i++) /* print all ids first, in case the wait is interrupted */
-		tell_waiting(pins[i], NULL);
+		pin_show_progress(pins[i], NULL);
 	for (size_t i = 0; i < n; i++) {
 		const char *id = member(client->in->mem, pins[i], "id", "");
 		enum exit_code code = wait_for(client, id, until_us, &pins[i]);
