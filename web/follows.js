@@ -1,4 +1,4 @@
-// IPNS and DNSLink names whose target is kept pinned.
+// Published sites, and IPNS and DNSLink names whose target is kept pinned.
 import { call, get, path } from './api.js';
 import { checkbox, field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
@@ -8,6 +8,7 @@ import { parseReplicas, replicasField } from './pin_actions.js';
 import { pinAddress } from './pin_view.js';
 import { GATEWAY_KEY, readGateway, visibilityField } from './pin_visibility.js';
 import { can } from './session.js';
+import { exportKey, publish, rollBack, siteCell } from './sites.js';
 import { badge, button, empty, pageHeader, table, when } from './widgets.js';
 
 /** @typedef {Schemas['Follow']} Follow */
@@ -42,13 +43,29 @@ const follow = (visibility, listed) => formDialog({
 });
 
 /** @param {Follow} entry */
-const stop = ({ name }) => formDialog({
-  title: 'Stop following',
-  body: [h('p', {}, `Stop following ${name}?`), checkbox('Also remove the pins of its versions', 'unpin')],
+const stop = ({ name, site }) => formDialog({
+  title: site ? 'Stop publishing' : 'Stop following',
+  body: [h('p', {}, site ? `Take ${site.label} offline? Its key stays.` : `Stop following ${name}?`),
+    checkbox('Also remove the pins of its versions', 'unpin')],
   submit: 'Stop',
   danger: true,
   run: async ({ unpin }) => void await call('DELETE', path`/v1/follows/${name}`, { query: { unpin: Boolean(unpin) } }),
 });
+
+/** @param {Follow} entry @param {() => unknown} refresh */
+function actions(entry, refresh) {
+  const { name, site, versions } = entry;
+  /** @param {string} text @param {() => Promise<unknown>} run */
+  const action = (text, run, tone = '') =>
+    button(text, async () => await run() && refresh(), { of: site?.label ?? name, class: `small quiet ${tone}` });
+  return [
+    site && action('Update', () => publish(entry)),
+    site && versions.length > 1 && action('Roll back', () => rollBack(entry, site)),
+    action('Check', () => call('POST', path`/v1/follows/${name}/check`)),
+    site && can('keys:write') && action('Export key', () => exportKey(site)),
+    can('pins:delete') && action('Stop', () => stop(entry), 'caution'),
+  ];
+}
 
 /** @param {Visit} visit */
 export function followsPage({ signal }) {
@@ -59,21 +76,22 @@ export function followsPage({ signal }) {
     const page = await get('/v1/follows', signal, { cursor });
     listed = page.follows;
     return [page.follows, page.next];
-  }, (follows) => (follows.length === 0 ? empty('No names are followed', 'Each new target of a followed name is pinned.') : table(follows, [
-    ['Name', (entry) => [h('strong', {}, shown(entry.name, '–', 70)),
+  }, (follows) => (follows.length === 0 ? empty('No names are followed', 'Publish a site, or follow a name.') : table(follows, [
+    ['Name', (entry) => [entry.site ? siteCell(entry, entry.site) : h('strong', {}, shown(entry.name, '–', 70)),
       entry.error && h('small', { class: 'line' }, capitalized(entry.error))], 'wide'],
     ['Status', (entry) => badge(entry.status)],
     ['Newest version', ({ versions: [newest] }) =>
-      (newest ? h('a', { href: pinAddress(newest) }, h('code', {}, abbreviated(newest.cid))) : '–')],
+      (newest ? h('a', { href: pinAddress(newest) }, newest.number ? `Version ${newest.number}` : h('code', {}, abbreviated(newest.cid)))
+        : '–')],
     ['Versions', (entry) => `${entry.versions.length} of ${entry.keep}`, 'number'],
     ['Checked', (entry) => [when(entry.checked, 'Not yet'), h('small', { class: 'line' }, `every ${entry.every}`)]],
-    can('pins:delete') && ['Actions', (entry) => button('Stop', async () => await stop(entry) && view.refresh(),
-      { of: entry.name, class: 'small quiet caution' }), 'row-actions'],
+    can('pins:write') && ['Actions', (entry) => actions(entry, view.refresh), 'row-actions'],
   ])), { everyMs: 3000 });
   return [
-    pageHeader('Names', 'IPNS and DNSLink names whose target stays pinned.',
-      can('pins:write') && button('Follow a name',
-        async () => await follow(visibilityField(await readGateway()), listed) && view.refresh(), { class: 'primary' })),
+    pageHeader('Names', 'Your sites, and IPNS and DNSLink names whose target stays pinned.',
+      can('pins:write') && [button('Follow a name',
+        async () => await follow(visibilityField(await readGateway()), listed) && view.refresh()),
+      button('Publish a site', async () => await publish(undefined, listed) && view.refresh(), { class: 'primary' })]),
     h('div', { class: 'card' }, view.element),
   ];
 }

@@ -26,10 +26,10 @@ export const notice = (text, tone = 'warn') => h('div', { class: `notice ${tone}
 const TONES = Object.entries({
   good: ['pinned', 'active', 'met', 'paid', 'granted', 'drained', 'delivered'],
   info: ['pinning', 'issued', 'current'],
-  warn: ['expiring', 'draining', 'paused', 'past_due', 'unpinning'],
+  warn: ['expiring', 'draining', 'paused', 'past_due', 'unpinning', 'unannounced'],
   bad: ['failed', 'error', 'damaged', 'lost', 'unavailable', 'overdue', 'unresolved', 'refused', 'full', 'unwritable',
     'down', 'breached', 'denied',
-    'revoked'],
+    'revoked', 'unserved', 'superseded'],
 });
 
 /** @param {string} state */

@@ -264,6 +264,26 @@ class Tenant(ConsoleStory):
         self.see("1 upload finished")
         self.assertEqual(self.kubos[0].ipfs("cat", kept()["cid"]), "third version")
 
+    def test_a_site_is_published_updated_and_rolled_back(self) -> None:
+        page = self.dir / "page.html"
+        page.write_text("second version")
+        first = self.kubos[0].put_block(b"first version")
+        self.enter("Names")
+        self.click("Publish a site")
+        self.check("publish")
+        self.submit("Publish", Name="docs", CID=first, Domains="site.example")
+        expect(self.row("docs")).to_contain_text("dnslink=/ipns/k51")
+        until(lambda: self.p.ask("GET", "/v1/follows/docs", key=self.key).json.get("cid") == first, "it is served")
+        self.click("Update docs")
+        self.dialog.locator("input[type=file]").first.set_input_files(page)
+        self.submit("Publish")
+        expect(self.row("docs")).to_contain_text("Version 2")
+        self.check("sites")
+        self.click("Roll back docs")
+        self.submit("Roll back")
+        expect(self.row("docs")).to_contain_text("Version 1")
+        self.assertEqual([pin["cid"] for pin in self.pins(self.owner)], [first])
+
     def test_a_name_is_followed(self) -> None:
         self.kubos[0].put_block(b"the site")
         self.enter("Names")
