@@ -13,7 +13,7 @@ struct folding { /* one call of pin_fold_decide() */
 	size_t n_requests;
 	size_t live;   /* requests of this owner, those made here included */
 	size_t kept;   /* facts of this owner, those made here included */
-	uint64_t seen; /* highest version so far */
+	uint64_t seen; /* highest version in the view, or of a creation */
 	struct fact *facts;
 	size_t n_facts;
 };
@@ -30,10 +30,22 @@ static const struct request *find_request(const struct folding *f, const struct 
 	return NULL;
 }
 
-static uint64_t make_rev(struct folding *f)
+/*
+ * The version is part of a record's key, so two calls of one server must not compute the same one from the same view.
+ * The store's next version is unique.  It is passed over only if a wrong clock has put it far ahead, because a
+ * record's version is also its time.
+ */
+static uint64_t make_rev(const struct folding *f, const struct pin_item *item)
 {
-	f->seen = version_next(f->seen, f->now_us, f->group->instance);
-	return f->seen;
+	uint64_t seen = f->seen, rev;
+
+	for (size_t i = 0; i < f->n_facts; i++)
+		if (ulid_cmp(&f->facts[i].request_id, &item->id) == 0 && f->facts[i].rev > seen)
+			seen = f->facts[i].rev;
+	rev = version_next(seen, f->now_us, f->group->instance);
+	if (f->group->is_concurrent && f->view->next > rev && f->view->next - rev < US_PER_MIN)
+		return f->view->next;
+	return rev;
 }
 
 static void add_fact(struct folding *f, const struct pin_item *item, struct fact fact)
@@ -178,9 +190,11 @@ static void create(struct folding *f, struct pin_item *item, const struct reques
 static uint64_t add_revision(struct folding *f, struct pin_item *item, const struct request *r,
 			     const struct revision_change *change)
 {
-	add_fact(f, item, revision_next(r->revision, change, make_rev(f), f->mem));
+	const uint64_t rev = make_rev(f, item);
+
+	add_fact(f, item, revision_next(r->revision, change, rev, f->mem));
 	done_with(f, item, r->create, &f->facts[f->n_facts - 1]);
-	return f->seen;
+	return rev;
 }
 
 /* The item is done, and changes nothing more.  Concurrent revisions are stored as one, so that their
@@ -294,7 +308,7 @@ static void catch_up(struct folding *f, struct pin_item *item, const struct requ
 static void end(struct folding *f, struct pin_item *item, struct fact fact)
 {
 	fact.kind = FACT_END;
-	fact.rev = item->rev = make_rev(f);
+	fact.rev = item->rev = make_rev(f, item);
 	add_fact(f, item, fact);
 	item->outcome = PINS_DONE;
 }

@@ -54,6 +54,7 @@ struct pin_group {         /* the items of one call about one CID */
 	const struct owner_row *owner_row;
 	struct slice reason; /* as in struct pins_call */
 	unsigned instance;
+	bool is_concurrent;  /* the store lets other calls change the CID at the same time */
 	int64_t expiring_us; /* as in struct pins_options */
 	int64_t lag_us;      /* likewise: clock_lag() */
 	/* By forgotten.h, read after the view; only where pin_fold_asks_forgotten(). */

@@ -415,6 +415,30 @@ static void the_row_tells_status_copies_and_size(void **state)
 
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
+static void two_calls_on_one_view_write_different_records(void **state)
+{
+	struct fixture *f = *state;
+	struct pin_item create = creating(f, 1),
+			calls[] = { about(VERB_REMOVE, 1, f->now), about(VERB_REVISE, 1, f->now) };
+	struct cid_change changes[2];
+	uint64_t next = 0;
+	struct err err;
+
+	assert_int_equal(run(f, &create), PINS_DONE);
+	calls[1].ask = (struct pin_ask){ .given = ASK_PRIORITY, .priority = 1 };
+	for (size_t i = 0; i < 2; i++) {
+		struct pin_item *item = &calls[i];
+		struct pin_group g = group_of(f, &item, 1);
+		struct cid_view view = { .cid = g.cid, .facts = f->facts, .n_facts = f->n };
+
+		g.is_concurrent = true;
+		view.next = next = version_next(next, f->now, g.instance);
+		assert_true(pin_fold_decide(&g, &view, f->now, f->mem, &changes[i], &err));
+		assert_int_equal(changes[i].n_facts, 1);
+	}
+	assert_int_not_equal(changes[0].facts->rev, changes[1].facts->rev);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -434,6 +458,8 @@ int main(void)
 		TEST(an_owner_has_so_many_facts_of_a_cid_but_can_always_remove),
 		TEST(a_cid_has_so_many_facts_of_all_owners),
 		TEST(the_row_tells_status_copies_and_size),
+		cmocka_unit_test_setup_teardown(two_calls_on_one_view_write_different_records,
+						setup, teardown),
 	};
 
 	return cmocka_run_group_tests_name("pin_fold", tests, NULL, NULL);
