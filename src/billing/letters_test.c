@@ -196,7 +196,7 @@ static void each_letter_is_as_checked_in(void **state UNUSED)
 	expected = arena_alloc(mem, b.text.len + 1);
 	expected[fread(expected, 1, b.text.len, file)] = '\0';
 	assert_int_equal(fclose(file), 0);
-	assert_string_equal(b.text.ptr, expected);
+	assert_string_equal((const char *)b.text.ptr, expected);
 	buf_free(&b.text);
 }
 

@@ -170,6 +170,20 @@ static void a_small_pin_takes_two_probes_and_one_fetch(void **state UNUSED)
 	assert_int_equal(calls, 3);
 }
 
+static void blocks_that_the_node_has_lost_need_room_again(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+
+	provide(r, 1, 60);
+	fake_kubo_gap(r->fake, roles_text(r, 1), FAKE_GAP_MISSING);
+	roles_pin(r, "ada", 1, NULL);
+	roles_run(r, 5 * US_PER_MIN);
+	fake_kubo_lose_repo(r->fake, 0);
+	fake_kubo_knobs(r->fake, 0)->storage_max = 40 * MB;
+	roles_run(r, US_PER_H);
+	assert_in_range(fake_kubo_bytes(r->fake, 0, NULL), 0, 44 * MB);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -183,6 +197,7 @@ int main(void)
 		cmocka_unit_test(local_blocks_are_pinned_on_a_node_without_room),
 		cmocka_unit_test(a_disk_that_fills_before_the_first_report_stops_the_fetch_too),
 		cmocka_unit_test(a_small_pin_takes_two_probes_and_one_fetch),
+		cmocka_unit_test(blocks_that_the_node_has_lost_need_room_again),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
