@@ -106,7 +106,7 @@ foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'fo
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach
 
-foreach t : ['follows/follow', 'follows/ipns_key', 'follows/site',
+foreach t : ['follows/follow', 'follows/ipns_key', 'follows/publish', 'follows/site',
   'follows/visit', 'pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
   'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',

@@ -133,3 +133,52 @@ static inline enum follow_put rig_follow(struct rig *r, const char *owner, const
 	     follows_put(&r->by.docs, f, 3, &outcome, &err));
 	return outcome;
 }
+
+/* A decision that gives a CID one pinned copy. */
+static inline bool report_pinned(void *ctx UNUSED, const struct cid_view *view UNUSED,
+				 int64_t now_us, struct arena *mem, struct cid_change *out,
+				 struct err *err UNUSED)
+{
+	struct copy *copy = arena_new_of(mem, struct copy);
+
+	*copy = (struct copy){ 1,
+			       (uint64_t)now_us,
+			       true,
+			       PIN_RECURSIVE,
+			       .stamp = (uint64_t)now_us,
+			       .state_gen = (uint64_t)now_us,
+			       .state = COPY_PINNED };
+	*out = (struct cid_change){ .desired = copy, 1, copy, 1 };
+	return true;
+}
+
+/* Has a node pin the content. */
+static inline void fetch(struct rig *r, char content)
+{
+	const struct cid cid = rig_cid(content);
+	const struct slice bytes = cid_slice(&cid);
+
+	MUST(store_change(r->s.store, &bytes, (void *[]){ NULL }, 1, report_pinned, r->s.mem,
+			  &err));
+}
+
+/* The pins of an owner. */
+static inline struct pin_page page_of(struct rig *r, const char *owner)
+{
+	struct pin_page page = { 0 };
+
+	MUST(store_list(r->s.store, slice_str(owner), &(struct pin_filter){ 0 },
+			(struct slice){ 0 }, 100, r->s.mem, &page, &err));
+	return page;
+}
+
+/* Their contents, newest first. */
+static inline const char *pins_of(struct rig *r, const char *owner)
+{
+	const struct pin_page page = page_of(r, owner);
+	char *text = arena_alloc(r->s.mem, page.n + 1);
+
+	for (size_t i = 0; i < page.n; i++)
+		text[i] = (char)page.rows[i].cid.ptr[4];
+	return text;
+}

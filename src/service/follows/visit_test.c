@@ -20,57 +20,12 @@ static void check(struct rig *r, const char *owner)
 	visit_now(r, owner);
 }
 
-static bool report_pinned(void *ctx UNUSED, const struct cid_view *view UNUSED, int64_t now_us,
-			  struct arena *mem, struct cid_change *out, struct err *err UNUSED)
-{
-	struct copy *copy = arena_new_of(mem, struct copy);
-
-	*copy = (struct copy){ 1,
-			       (uint64_t)now_us,
-			       true,
-			       PIN_RECURSIVE,
-			       .stamp = (uint64_t)now_us,
-			       .state_gen = (uint64_t)now_us,
-			       .state = COPY_PINNED };
-	*out = (struct cid_change){ .desired = copy, 1, copy, 1 };
-	return true;
-}
-
-static void fetch(struct rig *r, char content)
-{
-	const struct cid cid = rig_cid(content);
-	const struct slice bytes = cid_slice(&cid);
-
-	MUST(store_change(r->s.store, &bytes, (void *[]){ NULL }, 1, report_pinned, r->s.mem,
-			  &err));
-}
-
 /* The owner sees the target, and then that it is pinned. */
 static void catch_up(struct rig *r, const char *owner)
 {
 	check(r, owner);
 	fetch(r, (char)r->answer.target.cid.bytes[4]);
 	check(r, owner);
-}
-
-static struct pin_page page_of(struct rig *r, const char *owner)
-{
-	struct pin_page page = { 0 };
-
-	MUST(store_list(r->s.store, slice_str(owner), &(struct pin_filter){ 0 },
-			(struct slice){ 0 }, 100, r->s.mem, &page, &err));
-	return page;
-}
-
-/* Their contents, newest first. */
-static const char *pins_of(struct rig *r, const char *owner)
-{
-	const struct pin_page page = page_of(r, owner);
-	char *text = arena_alloc(r->s.mem, page.n + 1);
-
-	for (size_t i = 0; i < page.n; i++)
-		text[i] = (char)page.rows[i].cid.ptr[4];
-	return text;
 }
 
 static void unpin_newest(struct rig *r, const char *owner)
