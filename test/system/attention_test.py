@@ -23,6 +23,7 @@ from mail_test import PASSWORD, SENDER, USER, MailServer
 from node_errors_test import ERROR, FailingProxy
 from payments import FAST, PAYER, SHOP, TOKEN, FakeChain, OwnProvider, Receiver, ask, await_payment, clock_at, issue
 from servers import Pinfold, cid_of, peer_id, stays, until
+from sites import Publishing
 
 FAIL_WRITES = os.environ.get("FAIL_WRITES", str(servers.ROOT / "build/test/lib/libfail_writes.so"))
 HOUR, DAY = 3600, 86400
@@ -141,7 +142,8 @@ class Installation(servers.Story):
         until(lambda: code not in items(p), f"{code} is gone")
         self.assertNotIn(code, p.cli("status").stdout)
         self.assertEqual(metric(p)[code, item["severity"]], 0)
-        until(lambda: re.search(f'attention={code} .*msg="no longer', p.log.read_text()), "its end is logged")
+        if code != "gateway_url_unusable":  # only a restart ends it
+            until(lambda: re.search(f'attention={code} .*msg="no longer', p.log.read_text()), "its end is logged")
 
 
 class OnScylla(Installation):
@@ -629,6 +631,50 @@ class Owners(Installation):
         ask(p, "follow", "add", "gone.example", "--every", "200ms")
         yield "gone.example"
         ask(p, "follow", "rm", "gone.example")
+
+
+@scenarios
+class Sites(Publishing, Installation):
+    def gateway_url_unusable(self):
+        p = self.serve(prepare=lambda p: p.command.extend(["--gateway-public-url", p.url]))
+        yield "port of the API"
+        self.assertIn("gateway.public_url: It has the port", p.cli("config", "check", *p.command[2:]).stderr)
+        p.stop()
+        del p.command[-2:]
+        p.start()
+
+    def sites_unserved(self):
+        p = self.serve()
+        self.publish("1")
+        p.cli("pin", "rm", "docs@1")
+        p.cli("follow", "check", "docs")
+        yield "all versions of docs"
+        self.publish("1")
+
+    def sites_superseded(self):
+        p, key = self.serve(), self.dir / "key"
+        self.await_resolved(site := self.publish("1"))
+        self.run_publish("--export-key", key)
+        self.outsider.ipfs("key", "import", "docs", str(key))
+        self.outsider.ipfs("name", "publish", "--key=docs", "--resolve=false", f"--sequence={2**40}", cid_of("other"))
+        p.cli("follow", "check", "docs")
+        yield cid_of("other")
+        self.assertEqual(self.page(site), "1")
+        self.await_resolved(self.publish("1"))
+
+    def sites_unannounced(self):
+        proxy = FailingProxy(self.node.port)
+        proxy.broken = ["name/put"]
+
+        def behind_proxy(p):
+            p.command[p.command.index(self.node.url)] = f"http://127.0.0.1:{proxy.port}"
+
+        p = self.serve(prepare=behind_proxy)
+        self.assertEqual(self.page(self.publish("1")), "1")
+        yield "no node could announce"
+        self.assertIn(ERROR, self.as_printed().stdout)
+        proxy.broken = []
+        p.cli("follow", "check", "docs", "--wait")
 
 
 class RealNodes(Installation):
