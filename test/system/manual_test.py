@@ -173,22 +173,16 @@ class Tasks(ContentStory):
         self.p.cli("get", pin["id"], "--owner", "unlucky", "-o", str(work / "back"))
 
     def test_a_website_is_served_behind_nginx(self):
-        self.assertIn("<h1>Hello</h1>", run_examples(self.p, "operating/websites.md", self.dir))
-        cid = self.local.ipfs("cid", "base32", self.pin("site")["cid"]).strip()
-        subdomains, own_domain = examples("operating/websites.md", "nginx")
-        upstream = {"127.0.0.1:9488": f"127.0.0.1:{self.gateway}"}
-        for site, changes, host in ((subdomains, upstream, f"{cid}.ipfs.gw.example.net"),
-                                    (own_domain, upstream | {"/CID/": f"/{cid}/"}, "www.example.org")):
-            with self.subTest(host):
-                port = self.nginx(site, changes).port
+        host = self.p.cli("publish", str(self.site), "--name", "docs").stdout.split("/")[2]
+        [site] = examples("operating/websites.md", "nginx")
+        port = self.nginx(site, {"127.0.0.1:9488": f"127.0.0.1:{self.gateway}"}).port
 
-                def get(path, port=port, host=host):
-                    return servers.ask(port, "GET", path, None, {"Host": host})
+        def get(path):
+            return servers.ask(port, "GET", path, None, {"Host": host})
 
-                self.assertIn(b"<h1>Hello</h1>", get("/").body)
-                self.assertEqual(get("/docs/a%20b+c%25%C3%A4.txt").body, b"odd name")
-                self.assertRegex(get("/docs").headers["Location"], r"^(http://[^/]+)?/docs/$")
-                self.assertEqual("immutable" in get("/style.css").headers["Cache-Control"], site == subdomains)
+        self.assertIn(b"<h1>Hello</h1>", get("/").body)
+        self.assertEqual(get("/docs/a%20b+c%25%C3%A4.txt").body, b"odd name")
+        self.assertRegex(get("/docs").headers["Location"], r"^(http://[^/]+)?/docs/$")
 
     def test_the_api_is_served_behind_nginx(self):
         run_examples(self.p, "operating/tls.md", self.dir)

@@ -267,6 +267,7 @@ foreach name, t : {
   'gateway_clients': ['gateway_clients_test.py', [], ['once', 'full']],
   'gateway_older_kubo': ['gateway_test.py', ['OlderKubo'], ['once', 'full']],
   'gateway_faults': ['gateway_test.py', ['Faults', 'Busy'], ['once', 'full']],
+  'website': ['website_test.py', ['Website'], ['once', 'full']],
   'gateway_browser': ['gateway_browser_test.py', [], ['once', 'full']],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]],
