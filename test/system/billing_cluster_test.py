@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Billing on the cluster store: with two servers, and before `schema upgrade --finish`.
 
-usage: billing_cluster_test.py TwoServers|Upgrading|Removal
+usage: billing_cluster_test.py TwoServers|Mail|Upgrading|Removal
 """
 
 import concurrent.futures
@@ -10,6 +10,7 @@ import time
 import charging_test
 import servers
 from charging_test import Shop
+from mail_test import MailShop
 from payments import ask, await_payment, noon
 from servers import stays, until
 
@@ -33,8 +34,6 @@ class OnCluster(Shop):
         self.database.order(f"clock {int(noon(day) - time.time())}")
         super().move_to(day)
 
-
-class TwoServers(OnCluster):
     def start_two(self):
         """Both are `pinfold cluster`, and both do the billing."""
         one = self.start()
@@ -51,6 +50,8 @@ class TwoServers(OnCluster):
         two.up_env = one.up_env
         return one, two.start()
 
+
+class TwoServers(OnCluster):
     def test_serials_have_no_gaps_and_each_payment_counts_once(self):
         both, owners = self.start_two(), [f"owner-{n}" for n in range(6)]
         self.price(10, "stripe")
@@ -85,6 +86,17 @@ class TwoServers(OnCluster):
             self.chain.transfer(amount * 10**6, blocks=3)
         self.await_status(on_chain, "paid")
         stays(lambda: self.chain.mine(1) or on_chain()["paid"] == "11.00", "each transfer counts once", 1)
+
+
+class Mail(OnCluster, MailShop):
+    def test_two_servers_send_each_mail_once_and_both_report_a_refusal(self):
+        both = self.start_two()
+        for owner in ("slow", "quick", "relay"):
+            self.issue_to(f"{owner}@example.org", owner)
+        for p in both:
+            until(lambda p=p: b"550 relay not permitted" in p.ask("GET", "/v1/attention").body, "it is reported")
+        until(lambda: sum(attempt["result"] == "delivered" for attempt in self.log()) >= 2, "the others are sent")
+        self.assertCountEqual([mail["To"] for mail in self.smtp.messages()], ["slow@example.org", "quick@example.org"])
 
 
 class Upgrading(OnCluster):

@@ -11,10 +11,11 @@ import time
 from unittest import mock
 
 import servers
+from distributed import two_servers
 from scrub_test import block_file
 from servers import cid_of, until
 from upload_inputs_test import Block, car
-from uploads import FILE, FORM, MIB, OpenUpload, Uploading, Wire, form
+from uploads import FILE, FORM, MIB, OpenUpload, Uploading, Wire, calls, forget_calls, form
 
 CAR = {"Content-Type": "application/vnd.ipld.car"}
 
@@ -50,6 +51,23 @@ class NewVersion(Site):
         piped = self.add("-n", "-", stdin="x" * MIB, **self.through(wire))
         self.assertEqual(piped["cid"], self.kubo_cid(self.write("x", b"x" * MIB)))
         self.assertLess(wire.passed["up"], 2000)
+
+
+class OnCluster(Site):
+    def test_an_upload_is_pushed_repeated_and_replaced_through_either_server(self):
+        processes = two_servers(self.dir, self.nodes, servers.FakeScylla("--nodes", 1, "--replicas", 1))
+        for process in processes:
+            self.addCleanup(process.stop)
+        (first, self.p, *_), site = processes, self.site()
+        body, headers = form([("f", FILE, os.urandom(MIB))]), FORM | {"Idempotency-Key": "k"}
+        made, again = [p.ask("POST", "/v1/add", raw=body, headers=headers, replicas=2) for p in (self.p, first)]
+        self.assertEqual((again.json["id"], again.headers["idempotency-replayed"]), (made.json["id"], "true"))
+        first.cli("add", "-r", str(site), "--name", "site", "--replicas", "2", "--wait")
+        self.write("site/1/1", b"changed")
+        forget_calls(*self.nodes)
+        new = self.add("-r", site, "--replace", "site", "--wait")
+        self.assertIn("Sent 1 of 22 files", new["notes"])
+        self.assertEqual([calls(node)["dag/import"] for node in self.holders(new)], [1, 1])
 
 
 class Limits(Site):
