@@ -162,14 +162,39 @@ static bool renew_lease(void *ctx, int64_t elapsed_us)
 	return !atomic_load(c->stopping) || elapsed_us < c->timeout_us;
 }
 
-static struct send_result mail(const struct courier *c, struct doc_name name,
-			       const struct webhook_message *message)
+static enum doc_step end_lease(void *due_us, struct doc_edit *edit)
 {
-	struct mail_lease lease = { .courier = c, .name = name, .renew_at = US_PER_S };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct webhook_message message;
 
-	return mailer_send(c, name, message,
-			   &(struct smtp_patience){
-				   .clock = c->docs.clock, .goes_on = renew_lease, .ctx = &lease });
+	if (!edit->exists || !webhook_message_decode(edit->body, mem, &message, &(struct err){ 0 }))
+		return DOC_KEEP;
+	if (message.due > *(int64_t *)due_us)
+		message.due = *(int64_t *)due_us;
+	webhook_message_encode(&message, edit->body);
+	return DOC_PUT;
+}
+
+/* A short webhooks.retry would pass before the first renewal, so the lease then covers the whole attempt. */
+static struct send_result mail(const struct courier *c, struct doc_name name,
+			       struct webhook_message *message)
+{
+	const bool leases_at_once = c->retry_us < LEASE_MIN_US;
+	struct mail_lease lease = { .courier = c,
+				    .name = name,
+				    .renew_at = leases_at_once ? 0 : US_PER_S };
+	struct send_result result;
+	struct err err;
+
+	(void)renew_lease(&lease, 0);
+	result = mailer_send(c, name, message,
+			     &(struct smtp_patience){ .clock = c->docs.clock,
+						      .goes_on = renew_lease,
+						      .ctx = &lease });
+	if (leases_at_once && result.outcome == SEND_FAILED &&
+	    !documents_edit(&c->docs, name, end_lease, &message->due, &err))
+		log_err(LOG_WARN, &err, "the next attempt of an e-mail is delayed");
+	return result;
 }
 
 static bool set_failure(void *why, struct webhook *endpoint, struct arena *mem UNUSED,
