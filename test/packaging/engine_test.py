@@ -26,7 +26,7 @@ cd /opt/pinfold-*/deploy/compose
 run() {{ docker compose exec -T pinfold pinfold "$@"; }}
 {start}
 {upload}
-docker compose exec -T kubo ipfs config Datastore.StorageMax | grep -x 500GB
+docker compose exec -T kubo ipfs config Datastore.StorageMax | grep -x 3GB
 run peer check
 docker compose restart
 docker compose up -d --wait
@@ -58,6 +58,7 @@ def blocks(page, heading):
     section = section.replace(" --build", "").replace(
         "exec pinfold pinfold resume", "exec -T pinfold pinfold resume --yes"
     )
+    section = section.replace("500GB", "3GB")  # `peer check` compares it with the guest's disk
     return re.findall(r"^```sh\n(.*?)^```", section, re.S | re.M)
 
 
