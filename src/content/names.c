@@ -4,6 +4,7 @@
 
 #include "auth/bytes.h"
 #include "base/percent.h"
+#include "kubo/probes.h"
 #include "model/excerpt.h"
 #include "model/time_text.h"
 #include "service/documents.h"
@@ -136,12 +137,28 @@ static bool send_record(struct name_lookup *l, const char *command, struct slice
 		   buf_slice(&form), out, err);
 }
 
+/* name/put succeeds although no router has taken the record.  A node that refuses these questions is trusted. */
+static bool check_reach(struct name_lookup *l, struct err *err)
+{
+	CLEANUP(json_decref) json_t *routing = NULL;
+	CLEANUP(json_decref) json_t *swarm = NULL;
+
+	if (ask(l, kubo_probe_command(PROBE_ROUTING, l->mem), NULL, SLICE_LIT(""), &routing, err) &&
+	    slice_eq_str(json_slice(json_object_get(routing, "Value")), "none"))
+		return err_set(err, ERR_UNAVAILABLE, "the node's Routing.Type is none");
+	if (ask(l, "swarm/peers?", NULL, SLICE_LIT(""), &swarm, err) &&
+	    json_array_size(json_object_get(swarm, "Peers")) == 0)
+		return err_set(err, ERR_UNAVAILABLE, "the node has no peers");
+	return true;
+}
+
 bool content_put_record(struct name_lookup *l, const struct ipns_name *key, struct slice record,
 			struct err *err)
 {
 	CLEANUP(json_decref) json_t *reply = NULL;
 
-	return send_record(l, arena_printf(l->mem, "name/put?arg=%s", key->text), record, &reply,
+	return check_reach(l, err) &&
+	       send_record(l, arena_printf(l->mem, "name/put?arg=%s", key->text), record, &reply,
 			   err);
 }
 

@@ -116,6 +116,7 @@ bool node_command_allowed(const char *command)
 		"name/put?",
 		"name/resolve?",
 		"routing/get?",
+		"swarm/peers?",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(allowed); i++)

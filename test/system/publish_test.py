@@ -57,6 +57,17 @@ class Versions(Publishing):
         self.assertEqual(self.page(self.shown()), "car")
 
 
+class Isolated(Publishing):
+    count = 1
+
+    def test_a_node_that_reaches_nobody_has_announced_nothing(self):
+        p = self.serve()
+        self.publish("1")
+        self.assertIn("has no peers", p.cli("follow", "check", "docs", "--wait", code=1).stdout)
+        self.node.configure("Routing.Type", "none")
+        self.assertIn("Routing.Type", p.cli("follow", "check", "docs", "--wait", code=1).stdout)
+
+
 class Rules(Publishing):
     def test_of_two_calls_one_wins(self):
         p = self.serve()
