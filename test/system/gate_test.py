@@ -23,10 +23,10 @@ REFUSED = {
     "free": ((), None),
     "disabled": (("create", "replace", "revise", "shorten", "retry"), "owner_disabled"),
     "debtor": (("create", "replace"), "quota_exceeded"),
-    "denied": (("create", "replace", "retry", "import"), "denied"),
+    "denied": (("create", "replace", "retry", "import", "roll back"), "denied"),
     "no-write": (("create", "replace", "revise", "shorten", "retry"), "forbidden"),
     "no-cid": (("create", "replace", "revise", "shorten", "retry"), "forbidden"),
-    "no-delete": (("replace", "shorten", "remove"), "forbidden"),
+    "no-delete": (("replace", "shorten", "remove", "roll back"), "forbidden"),
     "no-pins": (("create",), "quota_exceeded"),
     "no-bytes": (("create", "replace"), "quota_exceeded"),
 }
@@ -199,7 +199,7 @@ def publish_upload(c):
     return reply.json.get("code")
 
 
-@path("POST /v1/sites/{label}/rollback", "remove")
+@path("POST /v1/sites/{label}/rollback", "roll back")
 def roll_back(c):
     return c.v1("POST", "/v1/sites/n/rollback", {})
 

@@ -54,6 +54,7 @@ foreach name, t : {
   'follow': ['follow_test.py', ['Names'], ['once', 'more']],
   'publish': ['publish_test.py', ['Versions'], []],
   'publish_rules': ['publish_test.py', ['Rules'], ['more']],
+  'publish_mishaps': ['publish_test.py', ['Mishaps'], ['once', 'more']],
   'publish_records': ['publish_test.py', ['Records', 'Isolated'], ['once', 'more']],
   'publish_cluster': ['publish_test.py', ['Cluster'], ['more']],
   'attention_sites': ['attention_test.py', ['Sites'], ['once', 'more']],

@@ -172,6 +172,19 @@ class Rules(Publishing):
             self.await_resolved(self.publish("4", name=earlier["site"]["label"]) | {"name": earlier["name"]})
 
 
+class Mishaps(Publishing):
+    def test_a_rollback_needs_one_copy_and_skips_no_version(self):
+        p = self.serve()
+        site, *_ = [self.publish(text) for text in "123"]
+        p.cli("pin", "update", "docs@2", "--replicas", "2")
+        until(lambda: self.shown()["versions"][1]["status"] != "pinned", "version 2 lacks a copy")
+        self.run_publish("--rollback")
+        self.assertEqual((self.page(site), len(self.pins())), ("2", 2))
+        p.cli("deny", "add", site["cid"])
+        self.assertIn("version 1 is on the deny list", self.run_publish("--rollback", code=1).stderr)
+        self.assertEqual(self.page(site), "2")
+
+
 class Records(Publishing):
     def test_the_name_outlasts_its_first_record_and_its_credential(self):
         def a_month_ago(p):

@@ -1,7 +1,10 @@
 #include "service/follows/publish.h"
 
 #include <assert.h>
+#include <inttypes.h>
 
+#include "model/copy_status.h"
+#include "service/deny.h"
 #include "service/follows/author.h"
 #include "service/follows/current.h"
 #include "service/pins/pin_ask.h"
@@ -38,8 +41,7 @@ static bool take_verdict(const struct publishing *p, enum site_verdict verdict,
 			"another call is publishing the same content; retry in a few seconds");
 	case SITE_NO_EARLIER:
 		return refuse(result, PINS_PRECONDITION,
-			      arena_printf(p->mem, "%s has no earlier version that is pinned",
-					   label));
+			      arena_printf(p->mem, "%s has no earlier version", label));
 	case SITE_CHANGED:
 	case SITE_UNCHANGED:
 		break;
@@ -376,6 +378,33 @@ static bool remove_abandoned(const struct publishing *p, const struct follow *f,
 	return true;
 }
 
+/* A rollback removes a version that works, so the earlier one must work too.  One whole copy is enough. */
+static bool check_earlier(const struct publishing *p, const struct follow_version *earlier,
+			  struct pins_result *result, struct err *err)
+{
+	struct store *store = p->vault.docs.store;
+	const struct deny *deny;
+	char id[ULID_TEXT_MAX];
+	struct cid_view view;
+	bool has_copy = false;
+
+	if (!deny_find(store, &earlier->cid, p->mem, &deny, err) ||
+	    !store_copies(store, cid_slice(&earlier->cid), p->mem, &view, err))
+		return false;
+	for (size_t i = 0; i < view.n_copies; i++)
+		has_copy |= copy_use(&view.copies[i],
+				     copy_need(PIN_RECURSIVE, cid_slice(&earlier->cid)))
+				    .serves;
+	ulid_text(&earlier->pin, id);
+	return (has_copy && !deny) ||
+	       refuse(result, deny ? PINS_DENIED : PINS_PRECONDITION,
+		      arena_printf(p->mem,
+				   "version %" PRId64
+				   " %s; to go further back, run `pinfold pin rm %s` first",
+				   earlier->number,
+				   deny ? "is on the deny list" : "has no whole copy", id));
+}
+
 bool publish_rollback(struct publishing *p, const struct pins_call *call,
 		      struct pins_result *result, struct err *err)
 {
@@ -386,6 +415,9 @@ bool publish_rollback(struct publishing *p, const struct pins_call *call,
 	dry.dry_run = true;
 	decide(&d, trial);
 	take_verdict(p, d.verdict, result);
+	if (is_done(result) && follow_newest(p->f) == follow_served(p->f) &&
+	    !check_earlier(p, follow_newest(trial), result, err))
+		return false;
 	if (!remove_abandoned(p, trial, dry, result, err))
 		return false;
 	return !is_done(result) ||

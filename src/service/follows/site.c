@@ -63,7 +63,7 @@ enum site_verdict site_roll_back(struct follow *f, struct site_call call)
 	for (size_t i = served ? (size_t)(served - f->versions) : 0; i-- > 0;) {
 		const struct follow_version *earlier = &f->versions[i];
 
-		if (earlier->state == VERSION_PINNED && !cid_eq(&earlier->cid, &served->cid)) {
+		if (!earlier->is_dropped && !cid_eq(&earlier->cid, &served->cid)) {
 			drop_after(f, earlier);
 			ask_to_sign(&f->site, earlier->number, call);
 			return SITE_CHANGED;

@@ -26,13 +26,13 @@ enum site_verdict {
 	SITE_UNCHANGED,  /* the content is that of the newest version, or of the served one */
 	SITE_OVERTAKEN,  /* another call has changed the site since this one began */
 	SITE_REPEATED,   /* another call is making a version of the same content */
-	SITE_NO_EARLIER, /* no earlier version is pinned */
+	SITE_NO_EARLIER, /* no earlier version is kept */
 };
 
 /* Makes `cid` the wanted target, or finds its version.  Any other version that is not served yet is dropped. */
 enum site_verdict site_publish(struct follow *f, const struct cid *cid, struct site_call call);
 
-/* Drops the newest version.  If that was served, the next earlier version that is pinned takes its place. */
+/* Drops the newest version.  If that was served, the one before it takes its place. */
 enum site_verdict site_roll_back(struct follow *f, struct site_call call);
 
 /* Replaces the domains.  Those that the site has already keep their state. */
