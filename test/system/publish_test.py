@@ -184,6 +184,19 @@ class Mishaps(Publishing):
         self.assertIn("version 1 is on the deny list", self.run_publish("--rollback", code=1).stderr)
         self.assertEqual(self.page(site), "2")
 
+    def test_a_hidden_site_stays_hidden(self):
+        p = self.serve()
+        first = self.publish("1")
+        self.await_resolved(site := self.publish("2"))
+        p.cli("follow", "add", site["name"], "--wait", "--owner", "follower")
+        self.run_publish("--gateway", "off")
+        self.assertEqual((self.page(site), self.get("a", f"/ipfs/{first['cid']}/").status), (404, 404))
+        self.assertIn("opted out", self.run_publish("--rollback").stderr)
+        self.assertEqual(self.page(site), 404)
+        self.publish("3", "--gateway", "on")
+        self.run_publish("--rollback")
+        self.assertEqual(self.page(site), "1")
+
 
 class Records(Publishing):
     def test_the_name_outlasts_its_first_record_and_its_credential(self):

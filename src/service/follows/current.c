@@ -22,7 +22,7 @@ struct search {
 	void *ctx;
 	struct arena *mem;
 	const struct owner_pin *found;
-	bool is_site; /* `found` is a version of one */
+	bool is_site; /* a site has the name, so no follower serves it, even if the site is hidden */
 	int64_t site_rank;
 	const struct owner_pin *fallback; /* an older version, in case no listed one is left */
 	const struct owner_pin
@@ -96,13 +96,13 @@ static bool try_site(struct search *s, const struct follow_listing *listing, str
 		follow_see_pin(f, &f->versions[i], pin);
 		allowed = follow_served(f) == &f->versions[i];
 	}
-	if (allowed && s->filter && !s->filter(s->ctx, pin, &allowed, err))
+	if (!allowed)
+		return true;
+	if (s->filter && !s->filter(s->ctx, pin, &allowed, err))
 		return false;
-	if (allowed) {
-		s->found = pin;
-		s->is_site = true;
-		s->site_rank = rank_of_site(f, s->name);
-	}
+	s->found = allowed ? pin : NULL;
+	s->is_site = true;
+	s->site_rank = rank_of_site(f, s->name);
 	return true;
 }
 
@@ -118,7 +118,7 @@ static bool try_listing(struct search *s, const json_t *body, struct err *err)
 		return true;
 	if (*listing.site.text)
 		return try_site(s, &listing, err);
-	if (s->found)
+	if (s->found || s->is_site)
 		return true;
 	if (!follows_get(s->docs, (struct follow_ref){ listing.owner, s->name }, mem, &f, err))
 		return err->code == ERR_CORRUPT;
@@ -147,7 +147,7 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 	if (!ipns_name_parse(name, &parsed, &ignored))
 		return true;
 	s.name = slice_str(parsed.text);
-	for (size_t n = PAGE; n == PAGE && !s.found;) {
+	for (size_t n = PAGE; n == PAGE && !s.found && !s.is_site;) {
 		CLEANUP(json_decref) json_t *page = NULL;
 
 		if (!documents_list(docs, listing_name(s.name, after), PAGE, &page, err))

@@ -57,6 +57,34 @@ bool follows_read_states(const struct documents *docs, struct follow *f, struct 
 	return true;
 }
 
+bool follows_set_gateway(struct pins *pins, const struct pins_call *call, const struct follow *f,
+			 struct slice value, struct arena *mem, struct pins_result *refusal,
+			 struct err *err)
+{
+	const struct pin_ask ask = { .given = SETTING_GATEWAY,
+				     .meta = pin_meta_with_gateway((struct pair_list){ 0 }, &value,
+								   mem) };
+
+	for (size_t i = 0; i < f->n_versions; i++) {
+		const struct owner_pin *pin;
+		struct pins_result result;
+
+		if (!store_find(pins_options_of(pins)->store, f->owner, f->versions[i].pin, mem,
+				&pin, err))
+			return false;
+		if (!pin || pin_meta_opts_out(pin->meta) == slice_eq_str(value, "off"))
+			continue;
+		if (!pins_revise(pins, call, pin->request_id, 0, &ask, mem, &result,
+				 &(uint64_t){ 0 }, err))
+			return false;
+		if (result.outcome != PINS_DONE && result.outcome != PINS_NOT_FOUND) {
+			*refusal = result;
+			break;
+		}
+	}
+	return true;
+}
+
 struct put {
 	const struct follow *given;
 	struct follow *stored;

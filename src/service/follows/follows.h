@@ -1,7 +1,7 @@
 /*
  * follows.h -- adds, reads, changes and removes follows in the store.
  *
- * Nothing here touches a pin: visit.h does that.  A write is durable after store_when_durable().
+ * Nothing here makes or removes a pin: visit.h does that.  A write is durable after store_when_durable().
  */
 #pragma once
 
@@ -24,6 +24,11 @@ bool follows_list(const struct documents *docs, struct follow_ref after, size_t 
 /* Sets the state of each version from its pin.  `pins`, which may be NULL, gets the rows. */
 bool follows_read_states(const struct documents *docs, struct follow *f, struct arena *mem,
 			 const struct owner_pin **pins, struct err *err) MUST_CHECK;
+
+/* Sets pinfold.gateway on the pins of all versions.  *refusal changes only if one is refused. */
+bool follows_set_gateway(struct pins *pins, const struct pins_call *call, const struct follow *f,
+			 struct slice value, struct arena *mem, struct pins_result *refusal,
+			 struct err *err) MUST_CHECK;
 
 enum follow_put {
 	FOLLOW_CREATED,

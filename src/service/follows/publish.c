@@ -331,6 +331,16 @@ static bool remove_pin(const struct publishing *p, struct pins_call call, struct
 	return true;
 }
 
+/* Unlike the other settings, this one applies to all versions, or a rollback would publish a hidden site. */
+static bool revise_gateway(struct publishing *p, const struct pins_call *call,
+			   struct pins_result *result, struct err *err)
+{
+	const struct slice *value = pin_meta_gateway(p->options.pin.meta);
+
+	return !value || !is_done(result) ||
+	       follows_set_gateway(p->pins, call, p->f, *value, p->mem, result, err);
+}
+
 /* Without a new version, the named pin settings apply to the newest one. */
 static bool revise_newest(struct publishing *p, const struct pins_call *call,
 			  struct pins_result *result, struct err *err)
@@ -362,7 +372,7 @@ bool publish_settings(struct publishing *p, const struct pins_call *call,
 		return false;
 	if (!is_done(result) && result->outcome != PINS_QUOTA) /* a lower `keep` frees quota */
 		return true;
-	return change_site(p, &d, result, err) &&
+	return change_site(p, &d, result, err) && revise_gateway(p, call, result, err) &&
 	       (!is_done(result) || revise_newest(p, call, result, err));
 }
 
@@ -519,5 +529,6 @@ bool publish_version(struct publishing *p, const struct pins_call *call, const s
 	if (d.verdict == SITE_CHANGED ? !pin_wanted(p, *call, ask, result, err)
 				      : !revise_newest(p, call, result, err))
 		return false;
-	return !is_done(result) || show_version(p, &d.cid, result, err);
+	return revise_gateway(p, call, result, err) &&
+	       (!is_done(result) || show_version(p, &d.cid, result, err));
 }

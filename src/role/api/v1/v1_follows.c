@@ -176,40 +176,21 @@ bool follow_audit(struct call *c, struct err *err)
 	return false;
 }
 
-/* *go false: replied to. */
-static bool set_gateway(struct call *c, const struct owner_pin *pin, struct slice value, bool *go,
-			struct err *err)
-{
-	const struct pins_call call = call_pins(c);
-	const struct pin_ask ask = { .given = SETTING_GATEWAY,
-				     .meta = pin_meta_with_gateway((struct pair_list){ 0 }, &value,
-								   c->mem) };
-	struct pins_result result;
-
-	if (!pins_revise(c->api->options.pins, &call, pin->request_id, 0, &ask, c->mem, &result,
-			 &(uint64_t){ 0 }, err))
-		return false;
-	if (result.outcome != PINS_DONE && result.outcome != PINS_NOT_FOUND)
-		*go = !reply_outcome(c, &result);
-	return true;
-}
-
 /* Unlike the other pin options, pinfold.gateway also applies to the versions that exist.  Otherwise
  * the gateway would go on serving the name from them.  *go false: replied to. */
 static bool set_gateway_of_versions(struct call *c, const struct follow *asked, bool *go,
 				    struct err *err)
 {
 	const struct slice *value = pin_meta_gateway(asked->pin.meta);
-	const struct owner_pin *pins[FOLLOW_VERSIONS_MAX];
+	struct pins_result result = { .outcome = PINS_DONE };
+	const struct pins_call call = call_pins(c);
 	struct follow *f = NULL;
 
-	if ((value && !follows_get(DOCS(c), follow_ref_of(asked), c->mem, &f, err)) ||
-	    (f && !follows_read_states(DOCS(c), f, c->mem, pins, err)))
+	if (value && !follows_get(DOCS(c), follow_ref_of(asked), c->mem, &f, err))
 		return false;
-	for (size_t i = 0; f && i < f->n_versions && *go; i++)
-		if (pins[i] && pin_meta_opts_out(pins[i]->meta) != slice_eq_str(*value, "off") &&
-		    !set_gateway(c, pins[i], *value, go, err))
-			return false;
+	if (f && !follows_set_gateway(c->api->options.pins, &call, f, *value, c->mem, &result, err))
+		return false;
+	*go = result.outcome == PINS_DONE || !reply_outcome(c, &result);
 	return true;
 }
 
