@@ -410,7 +410,11 @@ static bool upload_next(struct adding *a, struct client *client)
 		code = take_result(a, &u);
 	else
 		fprintf(stderr, "pinfold: %s\n", text_cleaned(err.text, client->in->mem));
-	if (code && u.send.history.may_be_pinned)
+	if (code && u.send.history.may_be_pinned && a->version)
+		(void)fputs("This version may still go live. Check `pinfold follow ls`, or publish "
+			    "again.\n",
+			    stderr);
+	else if (code && u.send.history.may_be_pinned)
 		fprintf(stderr,
 			"%s may have been pinned. Check `pinfold pin ls` before you upload it "
 			"again.\n",

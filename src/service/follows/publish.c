@@ -35,10 +35,9 @@ static bool take_verdict(const struct publishing *p, enum site_verdict verdict,
 					   "another call has changed %s in the meantime, so this "
 					   "one has had no effect",
 					   label));
-	case SITE_REPEATED:
-		return refuse(
-			result, PINS_KEY_IN_USE,
-			"another call is publishing the same content; retry in a few seconds");
+	case SITE_BUSY:
+		return refuse(result, PINS_KEY_IN_USE,
+			      "an earlier publish is being completed; retry in a few seconds");
 	case SITE_NO_EARLIER:
 		return refuse(result, PINS_PRECONDITION,
 			      arena_printf(p->mem, "%s has no earlier version", label));
@@ -289,7 +288,7 @@ static void decide(void *ctx, struct follow *f)
 	else if (d->what == ROLLBACK)
 		d->verdict = site_roll_back(f, d->call);
 	else /* the pin of `wanted` must be made with the settings that it was claimed with */
-		d->verdict = f->wanted.len > 0 ? SITE_OVERTAKEN : SITE_UNCHANGED;
+		d->verdict = f->wanted.len > 0 ? SITE_BUSY : SITE_UNCHANGED;
 	if (d->verdict == SITE_CHANGED || d->verdict == SITE_UNCHANGED)
 		apply_settings(d->p, f);
 }
@@ -524,7 +523,7 @@ bool publish_version(struct publishing *p, const struct pins_call *call, const s
 	if (p->f && !change_site(p, &d, result, err))
 		return false;
 	if (!p->f || !is_done(result))
-		return !ask->is_upload || d.verdict == SITE_REPEATED ||
+		return !ask->is_upload || d.verdict == SITE_BUSY ||
 		       discard_upload(p, call, ask, err);
 	if (d.verdict == SITE_CHANGED ? !pin_wanted(p, *call, ask, result, err)
 				      : !revise_newest(p, call, result, err))

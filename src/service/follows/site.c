@@ -33,7 +33,8 @@ enum site_verdict site_publish(struct follow *f, const struct cid *cid, struct s
 
 	assert(follow_is_site(f) && cid->len > 0);
 	if (f->wanted.len > 0)
-		return cid_eq(&f->wanted, cid) ? SITE_REPEATED : SITE_OVERTAKEN;
+		return cid_eq(&f->wanted, cid) || f->serial == call.base ? SITE_BUSY
+									 : SITE_OVERTAKEN;
 	if (newest && cid_eq(&newest->cid, cid)) {
 		ask_to_sign(&f->site, newest->number, call);
 		return SITE_UNCHANGED;
@@ -54,8 +55,10 @@ enum site_verdict site_roll_back(struct follow *f, struct site_call call)
 {
 	const struct follow_version *served = follow_served(f);
 
-	if (f->wanted.len > 0 || f->serial != call.base)
+	if (f->serial != call.base)
 		return SITE_OVERTAKEN;
+	if (f->wanted.len > 0)
+		return SITE_BUSY;
 	if (follow_newest(f) != served) {
 		drop_after(f, served);
 		return SITE_CHANGED;

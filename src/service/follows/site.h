@@ -23,9 +23,9 @@ struct site_call {
 
 enum site_verdict {
 	SITE_CHANGED,
-	SITE_UNCHANGED,  /* the content is that of the newest version, or of the served one */
-	SITE_OVERTAKEN,  /* another call has changed the site since this one began */
-	SITE_REPEATED,   /* another call is making a version of the same content */
+	SITE_UNCHANGED, /* the content is that of the newest version, or of the served one */
+	SITE_OVERTAKEN, /* another call has changed the site since this one began */
+	SITE_BUSY, /* an earlier call, or one with the same content, has not made its pin yet */
 	SITE_NO_EARLIER, /* no earlier version is kept */
 };
 

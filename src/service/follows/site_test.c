@@ -103,8 +103,9 @@ static void of_two_calls_the_later_one_loses(void **state UNUSED)
 	assert_int_equal(site_roll_back(f, both), SITE_OVERTAKEN);
 	assert_int_equal(publish(f, 'C', both), SITE_UNCHANGED);
 	f->wanted = cid_of('E');
-	assert_int_equal(publish(f, 'E', call_on(f)), SITE_REPEATED);
-	assert_int_equal(publish(f, 'F', call_on(f)), SITE_OVERTAKEN);
+	assert_int_equal(publish(f, 'E', both), SITE_BUSY);
+	assert_int_equal(publish(f, 'F', both), SITE_OVERTAKEN);
+	assert_int_equal(publish(f, 'F', call_on(f)), SITE_BUSY);
 }
 
 static void the_sequence_is_above_the_stored_one_the_seen_one_and_the_time(void **state UNUSED)
