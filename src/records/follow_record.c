@@ -237,6 +237,7 @@ static const struct field site_fields[] = {
 	FIELD("changed_at", field_int, changed_at, NULL, TIME_RANGE),
 	FIELD("served", field_int, served, NULL, COUNT_RANGE),
 	FIELD("switched_at", field_int, switched_at, NULL, TIME_RANGE),
+	FIELD("lost_number", field_int, lost_number, NULL, COUNT_RANGE),
 	FIELD("asked_number", field_int, asked_number, NULL, COUNT_RANGE),
 	FIELD("asked_epoch", field_int, asked_epoch, NULL, COUNT_RANGE),
 	FIELD("record", field_object, record, NULL, .fields = signed_fields, .is_set = has_bytes),
@@ -440,6 +441,8 @@ const struct field site_key_fields[] = {
 	      ALWAYS, .max = UINT32_MAX),
 	FIELD("sequence", field_int, sequence,
 	      "The highest sequence of the site when it was last removed.", .max = INT64_MAX),
+	FIELD("last_number", field_int, last_number, "The number of its last version at that time.",
+	      COUNT_RANGE),
 	{ NULL },
 };
 #undef RECORD

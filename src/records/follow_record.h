@@ -55,6 +55,7 @@ struct site {                    /* what a follow has if its versions come from 
 	int64_t last_number, changed_at;
 	int64_t served,
 		switched_at; /* the number of the version that the address led to last, and since when */
+	int64_t lost_number; /* a served version whose pin has ended since the last publish; 0: none */
 	int64_t asked_number; /* the version that the owner has asked to sign for; 0: none */
 	uint64_t asked_epoch; /* the store's epoch (service/holds.h) at that time */
 
@@ -139,7 +140,7 @@ struct site_key {
 	struct ipns_name name;
 	const char *sealed;
 	uint32_t key_version;
-	int64_t sequence; /* of the site when it was last removed */
+	int64_t sequence, last_number; /* of the site when it was last removed */
 };
 
 /* The stored fields of a follow, of its schedule, of its listing and of a site's key. */

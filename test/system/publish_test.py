@@ -197,6 +197,28 @@ class Mishaps(Publishing):
         self.run_publish("--rollback")
         self.assertEqual(self.page(site), "1")
 
+    def test_a_site_does_not_lose_its_content_unnoticed(self):
+        p = self.serve()
+        site, _ = self.publish("1"), self.publish("2")
+        (empty := self.dir / "empty").mkdir()
+        self.assertIn("has no files", self.run_publish(empty, code=1).stderr)
+        p.cli("pin", "rm", "docs@2")
+        self.assertIn("pin of version 2 has ended", p.cli("follow", "check", "docs", "--wait", code=1).stderr)
+        self.await_resolved(site)
+        self.publish("1")
+        p.cli("follow", "check", "docs", "--wait")
+        p.cli("follow", "rm", "docs")
+        self.assertEqual(self.publish("3")["site"]["version"], 3)
+
+    def test_a_publish_renews_a_time_to_live_and_outlasts_an_expiry(self):
+        p = self.serve()
+        expiries = [self.publish("1", *flags)["versions"][0]["expires"] for flags in (("--ttl", "1d"), ())]
+        self.assertLess(*expiries)
+        self.publish("2", "--expires", time.strftime("%FT%TZ", time.gmtime(time.time() + 600)))
+        payments.restart_at(p, time.time() + 1200)
+        self.await_node()
+        self.assertNotIn("expires", self.publish("3")["versions"][0])
+
 
 class Records(Publishing):
     def test_the_name_outlasts_its_first_record_and_its_credential(self):

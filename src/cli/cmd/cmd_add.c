@@ -220,6 +220,9 @@ static bool list_files(const struct adding *a, struct upload *u, struct err *err
 	for (size_t i = 0; i < u->n; i++)
 		if (!upload_files_add(&u->files, u->paths[i], u->names ? u->names[i] : NULL, err))
 			return false;
+	if (a->version && u->files.n_files == 0)
+		return err_set(err, ERR_INVALID, "%s has no files, so nothing was published",
+			       u->paths[0]);
 	redirects_note_local(&u->files, is_given(a->in, "wrap"));
 	if (u->paths + u->n == a->in->args + a->in->n_args) /* before the last form is sent */
 		note_unused_rules(a, u->files.mem);

@@ -167,6 +167,7 @@ static bool create_site(struct publishing *p, struct pins_result *result, struct
 		return false;
 	f->name = stored.name;
 	f->site.sequence = stored.sequence;
+	f->site.last_number = stored.last_number;
 	if (!follows_put(&p->vault.docs, f, p->max_follows, &outcome, err) || !reread(p, err))
 		return false;
 	if (outcome == FOLLOW_TOO_MANY)
@@ -209,9 +210,18 @@ static bool names_pin_settings(const struct publishing *p)
 	return pin_ask_sets(&p->options.pin) != 0 || p->options.pin.allocations.n > 0;
 }
 
+/* Such a date was meant for the earlier versions. */
+static bool expiry_has_passed(const struct publishing *p, const struct pin_ask *settings)
+{
+	return settings->expires_at != 0 &&
+	       settings->expires_at <= clock_wall_us(p->vault.docs.clock);
+}
+
 static bool merge_settings(struct publishing *p, const struct pin_ask *old, struct err *err)
 {
 	struct pin_ask named = p->options.pin;
+	const unsigned kept =
+		pin_ask_sets(old) & ~(expiry_has_passed(p, old) ? (unsigned)SETTING_EXPIRY : 0);
 	unsigned inherited;
 
 	if (named.direct)
@@ -219,8 +229,7 @@ static bool merge_settings(struct publishing *p, const struct pin_ask *old, stru
 	named.cid = SLICE_LIT(
 		"\x01\x55\x00\x00"); /* the empty block, so that it is checked as a new pin */
 	if (!pin_ask_check(&named, true, p->mem, &p->settings, err) ||
-	    !pin_ask_inherit(&p->settings, &old->settings, pin_ask_sets(old), p->mem, &inherited,
-			     err))
+	    !pin_ask_inherit(&p->settings, &old->settings, kept, p->mem, &inherited, err))
 		return false;
 	if (inherited & SETTING_EXPIRY)
 		p->settings.ttl_us = old->ttl_us;
@@ -237,7 +246,7 @@ static void apply_settings(const struct publishing *p, struct follow *f)
 		f->keep = p->options.keep;
 	if (p->options.names_domains)
 		site_set_domains(&f->site, p->options.domains, p->options.n_domains);
-	if (names_pin_settings(p))
+	if (names_pin_settings(p) || expiry_has_passed(p, &f->pin))
 		f->pin = p->settings;
 }
 
@@ -494,6 +503,24 @@ static bool discard_upload(const struct publishing *p, const struct pins_call *c
 	return !is_done(&result) || remove_pin(p, *call, result.request_id, &result, err);
 }
 
+/* A site that is published again without a change must not expire sooner than one that has changed. */
+static bool publish_unchanged(struct publishing *p, const struct pins_call *call,
+			      struct pins_result *result, struct err *err)
+{
+	const struct owner_row *owner;
+	int64_t ttl_us;
+
+	if (!pins_owner(p->pins, p->ref.owner, p->mem, &owner, err))
+		return false;
+	ttl_us = pin_ask_sets(&p->settings) & SETTING_EXPIRY ? p->settings.ttl_us
+							     : pin_default_ttl(owner);
+	if (ttl_us > 0 && !(pin_ask_sets(&p->options.pin) & SETTING_EXPIRY)) {
+		p->options.pin.ttl_us = ttl_us;
+		p->options.pin.given |= SETTING_EXPIRY;
+	}
+	return revise_newest(p, call, result, err);
+}
+
 static bool show_version(const struct publishing *p, const struct cid *cid,
 			 struct pins_result *result, struct err *err)
 {
@@ -526,7 +553,7 @@ bool publish_version(struct publishing *p, const struct pins_call *call, const s
 		return !ask->is_upload || d.verdict == SITE_BUSY ||
 		       discard_upload(p, call, ask, err);
 	if (d.verdict == SITE_CHANGED ? !pin_wanted(p, *call, ask, result, err)
-				      : !revise_newest(p, call, result, err))
+				      : !publish_unchanged(p, call, result, err))
 		return false;
 	return revise_gateway(p, call, result, err) &&
 	       (!is_done(result) || show_version(p, &d.cid, result, err));

@@ -1,6 +1,7 @@
 #include "service/follows/site.h"
 
 #include <assert.h>
+#include <inttypes.h>
 
 #define NEW_DOMAIN_CHECK_US US_PER_MIN
 
@@ -22,6 +23,7 @@ static void drop_after(struct follow *f, const struct follow_version *kept)
 
 static void ask_to_sign(struct site *site, int64_t number, struct site_call call)
 {
+	site->lost_number = 0;
 	site->asked_number = number;
 	site->asked_epoch = call.epoch;
 	site->changed_at = call.now_us;
@@ -116,6 +118,8 @@ bool site_note_switch(struct follow *f, int64_t now_us)
 
 	if (!served || served->number == f->site.served)
 		return false;
+	if (served->number < f->site.served && f->site.asked_number == 0)
+		f->site.lost_number = f->site.served;
 	f->site.served = served->number;
 	f->site.switched_at = now_us;
 	return true;
@@ -220,6 +224,14 @@ enum follow_problem site_problem(const struct follow *f, struct arena *mem, cons
 				      "the pins of all versions of %s were removed or have "
 				      "expired; publish it again",
 				      site->label.text);
+		return FOLLOW_UNSERVED;
+	}
+	if (site->lost_number > 0) {
+		*error = arena_printf(mem,
+				      "the pin of version %" PRId64
+				      " has ended, so %s serves version %" PRId64
+				      "; publish the content that you want",
+				      site->lost_number, site->label.text, site->served);
 		return FOLLOW_UNSERVED;
 	}
 	if (*site->rival) {

@@ -72,7 +72,7 @@ struct change {
 	const struct signing *vault;
 	const struct ipns_key *key; /* to encrypt; may be NULL */
 	bool may_create;
-	int64_t sequence;
+	const struct site *removed; /* may be NULL */
 
 	struct arena *mem;
 	struct site_key result;
@@ -93,8 +93,10 @@ static enum doc_step edit_key(void *ctx, struct doc_edit *edit)
 	if (c->key)
 		stored->sealed = signing_seal(c->vault, SLICE_OF(c->key->seed, IPNS_KEY_LEN),
 					      &stored->key_version, c->mem);
-	if (c->sequence > stored->sequence)
-		stored->sequence = c->sequence;
+	if (c->removed) {
+		stored->sequence = c->removed->sequence;
+		stored->last_number = c->removed->last_number;
+	}
 	fields_write(&(struct field_context){ 0 }, site_key_fields, stored, edit->body);
 	return DOC_PUT;
 }
@@ -111,13 +113,13 @@ bool site_key_put(const struct signing *vault, const struct site_ref *ref,
 	return true;
 }
 
-bool site_key_keep_sequence(const struct documents *docs, const struct site_ref *ref,
-			    int64_t sequence, struct err *err)
+bool site_key_keep_counters(const struct documents *docs, const struct site_ref *ref,
+			    const struct site *removed, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
 	return documents_edit(docs, name_of(ref, mem), edit_key,
-			      &(struct change){ .sequence = sequence, .mem = mem }, err);
+			      &(struct change){ .removed = removed, .mem = mem }, err);
 }
 
 bool site_key_delete(const struct documents *docs, const struct site_ref *ref, bool *found,

@@ -27,9 +27,9 @@ bool site_key_put(const struct signing *vault, const struct site_ref *ref,
 		  const struct ipns_key *key, struct arena *mem, struct site_key *out,
 		  struct err *err) MUST_CHECK;
 
-/* Keeps the sequence of a site that is removed, for the next site with its key. */
-bool site_key_keep_sequence(const struct documents *docs, const struct site_ref *ref,
-			    int64_t sequence, struct err *err) MUST_CHECK;
+/* Keeps the sequence and the version number of a site that is removed, for the next site with its key. */
+bool site_key_keep_counters(const struct documents *docs, const struct site_ref *ref,
+			    const struct site *removed, struct err *err) MUST_CHECK;
 
 /* Deletes a key for good. */
 bool site_key_delete(const struct documents *docs, const struct site_ref *ref, bool *found,

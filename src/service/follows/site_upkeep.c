@@ -225,5 +225,5 @@ bool site_withdraw(const struct documents *docs, const struct follow *last, stru
 		if (!follows_list_site(docs, last, &last->site.domains[i].name, false, err))
 			return false;
 	return follows_list_site(docs, last, &last->name, false, err) &&
-	       site_key_keep_sequence(docs, &ref, last->site.sequence, err);
+	       site_key_keep_counters(docs, &ref, &last->site, err);
 }
