@@ -83,6 +83,14 @@ class Commands(Base):
         super().setUpClass()
         cls.start(servers.Kubos(cls.dir, 1).nodes[0], auth_hide_node_usage="true")
 
+    def test_each_entry_of_a_long_listing_can_be_read(self):
+        (top := self.dir / "long").mkdir()
+        for n in range(1500):
+            (top / f'{{"Name":{n:0200}').write_text(str(n))
+        root = self.p.cli("add", "-rQ", "--wait", str(top), PINFOLD_KEY=self.key).stdout.strip()
+        [listing] = self.rpc(f"ls?arg={root}").json["Objects"]
+        self.assertEqual({self.rpc(f"block/stat?arg={link['Hash']}").status for link in listing["Links"]}, {200})
+
     def test_a_cid_that_add_or_ls_has_returned_can_be_read(self):
         for flags in (["--cid-version=1"], ["-w"]):
             lines = [line.split() for line in self.ipfs("add", "-r", "--progress=false", *flags, "site").splitlines()]

@@ -430,18 +430,14 @@ static bool read_piece(void *ctx, struct buf *out, bool *end, struct err *err)
 		return false;
 	if (!download_read(d->download, out, end, err))
 		return false;
-	if (d->ask.objects.each &&
-	    !kubo_objects_feed(&d->ask.objects, buf_slice(out), *end, &(struct err){ 0 }))
-		d->ask.objects.each = NULL;
+	if (d->ask.see_piece)
+		d->ask.see_piece(d->ask.see_ctx, buf_slice(out));
 	return true;
 }
 
 static void close_download(void *ctx)
 {
-	struct downloading *d = ctx;
-
-	download_close(d->download);
-	kubo_objects_free(&d->ask.objects);
+	download_close(((struct downloading *)ctx)->download);
 }
 
 /* ---- the pin ---- */

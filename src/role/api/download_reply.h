@@ -15,7 +15,8 @@ struct download_ask {
 	bool as_kubo;              /* reply as Kubo's RPC API does */
 	struct cid
 		expected; /* what the path must lead to, if the client has named that CID; else its length is 0 */
-	struct kubo_objects objects; /* sees a reply that is JSON, if `each` is set */
+	void (*see_piece)(void *ctx, struct slice piece); /* of the body; may be NULL */
+	void *see_ctx;
 };
 
 /* Sets the path and the format, which is empty, "car", "raw", "tar" or "walk".  ERR_INVALID. */

@@ -51,3 +51,7 @@ void proxy_path_note(const struct call *c, struct slice cid_text, struct slice p
 
 /* That path; empty if none is known. */
 struct slice proxy_path_find(const struct call *c, const struct cid *cid);
+
+/* Has the download of a listing note the paths of its entries.  c->target is the CID of its pin. */
+struct download_ask;
+void proxy_paths_watch_listing(struct call *c, struct download_ask *ask);

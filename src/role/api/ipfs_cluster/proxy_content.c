@@ -6,35 +6,6 @@
 #include "role/api/download_reply.h"
 #include "role/api/ipfs_cluster/proxy.h"
 
-struct listed {
-	struct call *c;
-	struct slice directory;
-};
-
-static void note_links(void *ctx, const json_t *reply)
-{
-	const json_t *links =
-		json_object_get(json_array_get(json_object_get(reply, "Objects"), 0), "Links");
-	const struct listed *listed = ctx;
-
-	for (size_t i = 0; i < json_array_size(links); i++) {
-		const json_t *link = json_array_get(links, i);
-
-		proxy_path_note(listed->c, json_slice(json_object_get(link, "Hash")),
-				listed->directory, json_slice(json_object_get(link, "Name")));
-	}
-}
-
-static void watch_listing(struct call *c, struct download_ask *ask)
-{
-	struct listed *listed = arena_new_of(c->mem, struct listed);
-
-	*listed = (struct listed){ .c = c,
-				   .directory = slice_str(arena_printf(c->mem, "%s%.*s", c->target,
-								       SLICE_FMT(ask->path))) };
-	ask->objects = (struct kubo_objects){ .each = note_links, .ctx = listed };
-}
-
 /* Finds the pin in which the proxy has shown `cid`, and puts the path to that CID in front of ask->path. */
 static bool find_containing_pin(struct call *c, const struct cid *cid, struct download_ask *ask,
 				const struct owner_pin **pin, struct err *err)
@@ -87,7 +58,7 @@ static bool serve(struct call *c, const struct ic_query *q, struct download_ask 
 	ask.id = pin->request_id;
 	ask.as_kubo = true;
 	if (ask.part.format == DOWNLOAD_KUBO_LS)
-		watch_listing(c, &ask);
+		proxy_paths_watch_listing(c, &ask);
 	return download_reply(c, &ask, err);
 }
 
