@@ -53,12 +53,14 @@ const char *config_gateway_url_problem(const struct config *c, struct arena *mem
 		   has_tls = config_gateway_has_tls(c);
 	const struct endpoint url = endpoint_of_url(text, is_https, mem),
 			      gateway = endpoint_of(c->gateway.listen, mem);
+	/* A proxy on another machine may add TLS on the same port, but none would remove it. */
+	const bool is_direct = reaches(url, gateway) || (has_tls && url.port == gateway.port);
 
 	if (text.len == 0 || gateway.port == 0)
 		return NULL;
 	if (reaches(url, endpoint_of(c->listen, mem)))
 		return "It has the port of the API; use that of gateway.listen.";
-	if (!reaches(url, gateway) && c->gateway.tls != GATEWAY_TLS_AUTO)
+	if (!is_direct && c->gateway.tls != GATEWAY_TLS_AUTO)
 		return NULL;
 	if (has_tls && !is_https)
 		return "It starts with http://, but the gateway serves HTTPS with the API's "

@@ -75,12 +75,14 @@ class Sites(Following):
     def test_an_exported_site_finds_its_pages(self):
         names = ["about.html", "blog.html", "blog/post.html", "both.html", "both/index.html", "a ?#%.html",
                  "moved.html", "404.html", "files/clip.ts", "files/clip.webm"]
-        root = self.store({name: f"<p>{name}".encode() for name in names} | {"_redirects": b"# CR\r/moved /about\r"})
+        rules = {"_redirects": b"# CR\r/moved /about\r/alias /about 200"}
+        root = self.store({name: f"<p>{name}".encode() for name in names} | rules)
         self.p.cli("pin", "add", root, "--wait")
         host = f"{root}.ipfs.gw.test"
         for path, status, name in (("/about?x=1", 200, "about"), ("/blog", 200, "blog"), ("/blog/", 200, "blog"),
                                    ("/blog/post", 200, "blog/post"), ("/both/", 200, "both/index"),
-                                   ("/a%20%3F%23%25", 200, "a ?#%"), ("/no/such", 404, "404")):
+                                   ("/a%20%3F%23%25", 200, "a ?#%"), ("/no/such", 404, "404"),
+                                   ("/alias", 200, "about")):
             with self.subTest(path):
                 reply, head = self.get(host, path), self.get(host, path, "HEAD")
                 self.assertEqual((reply.status, reply.body), (status, f"<p>{name}.html".encode()))

@@ -72,7 +72,7 @@ static bool forward_rewritten(struct serving *s, struct redirect rule)
 	return true;
 }
 
-static bool apply_redirects(struct serving *s, bool *matched, bool *replied, struct err *err)
+static bool apply_redirects(struct serving *s, unsigned *status, bool *replied, struct err *err)
 {
 	CLEANUP(buf_free) struct buf file = { 0 };
 	struct redirect rule;
@@ -95,7 +95,7 @@ static bool apply_redirects(struct serving *s, bool *matched, bool *replied, str
 	} else if (rule.status != 0) {
 		*replied = !forward_rewritten(s, rule);
 	}
-	*matched = rule.status != 0;
+	*status = rule.status;
 	return true;
 }
 
@@ -164,17 +164,18 @@ bool site_apply_rules(struct serving *s, bool *replied, struct err *err)
 {
 	const bool is_missing = s->forward.head.status == 404;
 	const struct slice error_page = SLICE_LIT("/404.html");
-	bool matched = false;
+	unsigned rule_status = 0;
 
 	*replied = false;
 	if (s->format != FORMAT_WEB || !gateway_target_has_origin(&s->target))
 		return true;
-	if (is_missing && !apply_redirects(s, &matched, replied, err))
+	if (is_missing && !apply_redirects(s, &rule_status, replied, err))
 		return false;
-	if (matched)
+	if (rule_status != 0 && s->forward.head.status != 404)
 		return true;
 	if (prefers_html_file(s, replied))
-		*replied = !forward_page(s, path_with(s, ".html"), 200);
+		*replied = !forward_page(s, path_with(s, ".html"),
+					 rule_status != 0 ? rule_status : 200);
 	else if (is_missing && exists(s, error_page, replied))
 		*replied = !forward_page(s, error_page, 404);
 	return true;
