@@ -704,7 +704,7 @@ const struct command commands[] = {
 	{ "owner show", "NAME...", "Show the settings of an owner.", NULL, cmd_owner_show, 1, MANY,
 	  TO_SERVER },
 	{ "owner rm", "NAME...", "Close an owner that has no pins and no open invoices.",
-	  "Its keys, members, policy, follows and webhooks go, and its charges end today. An owner with past "
+	  "Its keys, members, policy, follows, webhooks and the IPNS keys of its sites go, and its charges end today. An owner with past "
 	  "usage or invoices stays listed as disabled.",
 	  cmd_owner_rm, 1, MANY, TO_SERVER },
 	{ "owner set", "NAME...", "Set defaults and limits of an owner.",

@@ -32,7 +32,6 @@ static const struct outcome for_each_argument[] = {
 
 static const struct outcome for_the_command[] = {
 	{ "follow add", "Following {}." },
-	{ "follow rm", "Stopped following {}." },
 	{ "peer add", "Added the node." }, /* its URL may hold a password */
 	{ "key rotate", "Rotated key {}." },
 	{ "logout", "Signed out." },

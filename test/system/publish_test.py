@@ -202,6 +202,7 @@ class Mishaps(Publishing):
         site, _ = self.publish("1"), self.publish("2")
         (empty := self.dir / "empty").mkdir()
         self.assertIn("has no files", self.run_publish(empty, code=1).stderr)
+        self.assertIn("a path inside a DAG", self.run_publish(f"{site['cid']}/a", code=2).stderr)
         p.cli("pin", "rm", "docs@2")
         self.assertIn("pin of version 2 has ended", p.cli("follow", "check", "docs", "--wait", code=1).stderr)
         self.await_resolved(site)

@@ -164,7 +164,9 @@ static enum exit_code await_version(struct client *client, const char *path, jso
 		return report_domains(client->in->mem, *follow);
 	fprintf(stderr, "pinfold: %s%s\n",
 		json_object_get(*follow, "site") ? "" : "the name is followed, but: ",
-		text_cleaned(member(client->in->mem, *follow, "error", "its fetch has failed"),
+		text_cleaned(member(client->in->mem, *follow, "error",
+				    is_status(*follow, "failed") ? "its fetch has failed"
+								 : "it has no version"),
 			     client->in->mem));
 	return EXIT_FAILED;
 }
@@ -272,6 +274,8 @@ enum exit_code cmd_follow_rm(struct invocation *in)
 					     is_given(in, "delete-key") ? "&delete_key=true" : ""),
 				NULL, NULL)))
 		return code;
+	say_done(in, is_label(in->args[0]) ? "Removed the site %s." : "Stopped following %s.",
+		 text_cleaned(in->args[0], in->mem));
 	if (is_label(in->args[0]) && !is_given(in, "delete-key"))
 		say_done(in, "Its key stays, so a site of the same name gets the same address.");
 	if (!unpin && !client.json)

@@ -13,6 +13,7 @@
 #include "cli/outcome.h"
 #include "cli/redirects_note.h"
 #include "model/cid.h"
+#include "model/cid_ref.h"
 #include "model/ipns.h"
 
 #define POLL_US 20000 /* beside the server's own wait */
@@ -259,6 +260,8 @@ static enum exit_code publish_content(struct publish *p)
 		made.cid = text;
 		json_object_set_new(p->body, "cid", json_string(text));
 		code = post(p, "");
+	} else if (file.st_mode == 0 && cid_ref_split(slice_str(source)).path.len > 0) {
+		code = usage_error(p->in, CID_REF_HAS_PATH);
 	} else if (is_given(p->in, "origin")) {
 		code = usage_error(p->in, "--origin needs a CID");
 	} else {
