@@ -63,6 +63,8 @@ test('sim repeats a first measurement that has failed', pinfold_sim, args: ['--s
   suite: ['sim', 'more'], timeout: 300)
 test('sim keeps a removal beside an edit on the same server', pinfold_sim, args: ['--seed', '2589'], suite: 'sim',
   timeout: 300)
+test('sim keeps an edit after a late one with a wrong clock', pinfold_sim, args: ['--seed', '1620'],
+  suite: ['sim', 'more'], timeout: 300)
 test('sim limits fetches on a node with two workers', pinfold_sim, args: ['--seed', '2269'],
   suite: ['sim', 'more'], timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',

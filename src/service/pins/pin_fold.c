@@ -3,6 +3,7 @@
 #include "model/version.h"
 #include "service/pins/pin_ask.h"
 #include "store/derive.h"
+#include "store/siphash.h"
 
 struct folding { /* one call of pin_fold_decide() */
 	const struct pin_group *group;
@@ -30,10 +31,19 @@ static const struct request *find_request(const struct folding *f, const struct 
 	return NULL;
 }
 
+/* False if this server has already used `rev` for the request. */
+static bool claim_version(struct used_versions *used, const struct ulid *id, uint64_t rev)
+{
+	const uint64_t hash = siphash24(id->bytes, (struct slice){ .ptr = (const uint8_t *)&rev,
+								   .len = sizeof(rev) });
+
+	return atomic_exchange(&used->slots[hash % ARRAY_LEN(used->slots)], hash) != hash;
+}
+
 /*
  * The version is part of a record's key, so two calls of one server must not compute the same one from the same view.
  * The store's next version is unique.  It is passed over only if a wrong clock has put it far ahead, because a
- * record's version is also its time.
+ * record's version is also its time.  The table of used versions covers that case.
  */
 static uint64_t make_rev(const struct folding *f, const struct pin_item *item)
 {
@@ -43,8 +53,12 @@ static uint64_t make_rev(const struct folding *f, const struct pin_item *item)
 		if (ulid_cmp(&f->facts[i].request_id, &item->id) == 0 && f->facts[i].rev > seen)
 			seen = f->facts[i].rev;
 	rev = version_next(seen, f->now_us, f->group->instance);
-	if (f->group->is_concurrent && f->view->next > rev && f->view->next - rev < US_PER_MIN)
-		return f->view->next;
+	if (!f->group->used)
+		return rev;
+	if (f->view->next > rev && f->view->next - rev < US_PER_MIN)
+		rev = f->view->next;
+	while (!claim_version(f->group->used, &item->id, rev))
+		rev = version_next(rev, f->now_us, f->group->instance);
 	return rev;
 }
 

@@ -1,5 +1,5 @@
 /*
- * pin_fold.h -- what one verb makes of the facts of a CID.  Pure.
+ * pin_fold.h -- what one verb makes of the facts of a CID.  No I/O.
  *
  * pins.c prepares items, groups them by CID and gives each group to store_change() with
  * pin_fold_decide().  The store may ask again after it has written (design rule R9), so an
@@ -7,8 +7,15 @@
  */
 #pragma once
 
+#include <stdatomic.h>
+
 #include "model/revision.h"
 #include "service/pins/pins.h"
+
+/* Hashes of the request ids and versions that this server has used lately.  Shared by its threads. */
+struct used_versions {
+	_Atomic uint64_t slots[16384];
+};
 
 enum pin_verb {
 	VERB_CREATE,
@@ -54,9 +61,9 @@ struct pin_group {         /* the items of one call about one CID */
 	const struct owner_row *owner_row;
 	struct slice reason; /* as in struct pins_call */
 	unsigned instance;
-	bool is_concurrent;  /* the store lets other calls change the CID at the same time */
-	int64_t expiring_us; /* as in struct pins_options */
-	int64_t lag_us;      /* likewise: clock_lag() */
+	struct used_versions *used; /* NULL if the store serializes the changes of a CID */
+	int64_t expiring_us;        /* as in struct pins_options */
+	int64_t lag_us;             /* likewise: clock_lag() */
 	/* By forgotten.h, read after the view; only where pin_fold_asks_forgotten(). */
 	uint64_t forgotten_below;
 	int32_t rf_min, rf_max;

@@ -415,13 +415,12 @@ static void the_row_tells_status_copies_and_size(void **state)
 
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
-static void two_calls_on_one_view_write_different_records(void **state)
+static void expect_different_records(struct fixture *f, uint64_t next)
 {
-	struct fixture *f = *state;
+	struct used_versions *used = arena_new_of(f->mem, struct used_versions);
 	struct pin_item create = creating(f, 1),
 			calls[] = { about(VERB_REMOVE, 1, f->now), about(VERB_REVISE, 1, f->now) };
 	struct cid_change changes[2];
-	uint64_t next = 0;
 	struct err err;
 
 	assert_int_equal(run(f, &create), PINS_DONE);
@@ -431,12 +430,25 @@ static void two_calls_on_one_view_write_different_records(void **state)
 		struct pin_group g = group_of(f, &item, 1);
 		struct cid_view view = { .cid = g.cid, .facts = f->facts, .n_facts = f->n };
 
-		g.is_concurrent = true;
+		g.used = used;
 		view.next = next = version_next(next, f->now, g.instance);
 		assert_true(pin_fold_decide(&g, &view, f->now, f->mem, &changes[i], &err));
 		assert_int_equal(changes[i].n_facts, 1);
 	}
 	assert_int_not_equal(changes[0].facts->rev, changes[1].facts->rev);
+	assert_in_range(changes[1].facts->rev, f->now, f->now + US_PER_MIN);
+}
+
+static void two_calls_on_one_view_write_different_records(void **state)
+{
+	expect_different_records(*state, 0);
+}
+
+static void records_also_differ_after_a_clock_was_a_day_ahead(void **state)
+{
+	struct fixture *f = *state;
+
+	expect_different_records(f, (uint64_t)(f->now + US_PER_DAY));
 }
 
 int main(void)
@@ -458,8 +470,8 @@ int main(void)
 		TEST(an_owner_has_so_many_facts_of_a_cid_but_can_always_remove),
 		TEST(a_cid_has_so_many_facts_of_all_owners),
 		TEST(the_row_tells_status_copies_and_size),
-		cmocka_unit_test_setup_teardown(two_calls_on_one_view_write_different_records,
-						setup, teardown),
+		TEST(two_calls_on_one_view_write_different_records),
+		TEST(records_also_differ_after_a_clock_was_a_day_ahead),
 	};
 
 	return cmocka_run_group_tests_name("pin_fold", tests, NULL, NULL);

@@ -285,7 +285,7 @@ static void begin_change(struct verb_call *v, struct change *change, struct pin_
 		.owner_row = v->owner,
 		.reason = v->call->reason,
 		.instance = o->instance,
-		.is_concurrent = !store_is_atomic(o->store),
+		.used = store_is_atomic(o->store) ? NULL : &v->pins->used_versions,
 		.expiring_us = o->expiring_us,
 		.lag_us = o->clock_lag ? o->clock_lag(o->clock_lag_ctx, v->now_us) : 0,
 		.rf_min = o->rf_min,

@@ -22,6 +22,7 @@ struct pins {
 	struct owners *owners;
 	struct restored_sizes *restored_sizes;
 	struct cache *gateway_defaults;
+	struct used_versions used_versions;
 };
 
 struct entry { /* one item on its way through a verb */
