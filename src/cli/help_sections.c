@@ -38,7 +38,6 @@ const struct help_starter help_starters[] = {
 	{ "pin rm NAME", "Remove a pin." },
 	{ "pin restore NAME", "Undo a removal." },
 	{ "get NAME", "Download a pin's content." },
-	{ "link NAME", "Print a short-lived download link." },
 	{ "", "" },
 	{ "node ls", "List the Kubo nodes." },
 	{ "node add URL", "Add a node." },
