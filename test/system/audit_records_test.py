@@ -48,6 +48,7 @@ class Call:
     key: str | None = None
     headers: dict = dataclasses.field(default_factory=dict)
     refused: dict | None = None  # changes to the call that make it fail without a caller
+    pin_target: str = ""  # a part of the target of a second record, about a pin that the call changes too
 
 
 def route(name, make=None):
@@ -79,6 +80,35 @@ def upload(t, query="cid-version=1", encode=bytes):
 def service(target, param="", body=None, **more):
     return Call(target, param, body, owner=SERVICE, **more)
 
+
+def publish(t):
+    """The CID of a new version of acme's site `docs`, once it is served."""
+    data = os.urandom(8)
+    servers.ask(
+        t.p.port, "POST", "/v1/add?cid-version=1", form(data), FORM | {"Authorization": f"Bearer {t.acme.key}"}
+    )
+    until(lambda: t.acme.ask("POST", "/v1/sites/docs", {"cid": cid_of(data)}).status == 200, "it is published")
+    return cid_of(data)
+
+
+@route("POST /v1/sites/{label}/rollback")
+def roll_back(t):
+    publish(t)
+    return Call("docs", "docs", {}, pin_target=publish(t))
+
+
+@route("PUT /v1/sites/{label}/key")
+def import_site_key(t):
+    other = Tenant(t.p, "donor")
+    other.ask("POST", "/v1/sites/moved", {"cid": fresh()})
+    key = other.ask("POST", "/v1/sites/moved/key/export").json["key"]
+    t.p.cli("follow", "rm", "moved", "--delete-key", PINFOLD_KEY=other.key)
+    return Call("moved k51", "moved", {"key": key})
+
+
+route("POST /v1/sites/{label}", of_new_cid(lambda cid: Call("docs", "docs", {"cid": cid}, pin_target=cid)))
+route("POST /v1/sites/{label}/key/export", lambda t: Call("docs k51", "docs"))
+route("POST /v1/follows/{name}/check", lambda t: Call("docs", "docs"))
 
 for prefix in ("/pins", "/v1/pins"):
     route(f"POST {prefix}", of_new_cid(lambda cid: Call(cid, body={"cid": cid})))
@@ -383,6 +413,9 @@ class Routes(Audited):
 
                 reply, records = self.send(name, call)
                 self.assertLess(reply.status, 300, reply.body)
+                if call.pin_target:
+                    [of_pin_change] = [r for r in records if re.match(rf"\w{{26}} {call.pin_target}", r["target"])]
+                    records.remove(of_pin_change)
                 [record] = records
                 self.assertEqual(
                     (record["decision"], record["outcome"], record.get("owner")), ("granted", "ok", call.owner)

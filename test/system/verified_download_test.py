@@ -169,6 +169,12 @@ class GatewayDamage(Downloads):
     def body_of(self, cid):
         return servers.ask(self.gateway, "GET", f"/ipfs/{cid}").body
 
+    def add_to_both(self, size):
+        data = os.urandom(size)
+        pin = self.add(self.file(data), "--replicas=2", "--cid-version=1")
+        until(lambda: self.p.ask("GET", f"/v1/pins/{pin['id']}").json["pinned_copies"] == 2, "both nodes have it")
+        return pin["cid"], data
+
     def test_a_node_with_hash_on_read_is_preferred_and_its_damage_is_repaired(self):
         self.remote.configure("Datastore.HashOnRead", True)
         self.remote.configure("Gateway.NoFetch", True)
@@ -176,14 +182,16 @@ class GatewayDamage(Downloads):
         self.await_nodes()
         self.p.cli("peer", "check", self.remote.id, code=1)
         for size, leaf_of in ((1000, lambda cid: cid), (3 << 20, lambda cid: self.local.ipfs("refs", cid).split()[-1])):
-            data = os.urandom(size)
-            cid = self.add(self.file(data), "--replicas=2", "--cid-version=1")["cid"]
-            until(lambda cid=cid: all(node.pinned(cid) is not None for node in self.nodes), "both nodes have it")
+            cid, data = self.add_to_both(size)
             leaf = leaf_of(cid)
             whole = block_file(self.local, leaf).read_bytes()
             corrupt(self.local, leaf)
             until(lambda cid=cid, data=data: all(self.body_of(cid) == data for _ in range(4)), "only it serves")
             block_file(self.local, leaf).write_bytes(whole)
+
+            cid, data = self.add_to_both(size)  # content that is not in the gateway's cache
+            leaf = leaf_of(cid)
+            whole = block_file(self.remote, leaf).read_bytes()
             corrupt(self.remote, leaf)
             with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
                 self.assertTrue(self.body_of(cid) == data)
