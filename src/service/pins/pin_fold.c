@@ -42,7 +42,7 @@ static bool claim_version(struct used_versions *used, const struct ulid *id, uin
 
 /*
  * The version is part of a record's key, so two calls of one server must not compute the same one from the same view.
- * The store's next version is unique.  It is passed over only if a wrong clock has put it far ahead, because a
+ * The store's next version is unique.  It is skipped only if a wrong clock has put it far ahead, because a
  * record's version is also its time.  The table of used versions covers that case.
  */
 static uint64_t make_rev(const struct folding *f, const struct pin_item *item)
