@@ -2,6 +2,9 @@
 
 #include <errno.h>
 #include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
 
 void wakeup_init(struct wakeup *w)
 {
@@ -43,4 +46,16 @@ void wakeup_wait(struct wakeup *w, int64_t until_us)
 			break;
 	w->pending = false;
 	pthread_mutex_unlock(&w->lock);
+}
+
+bool sleep_unless_stopping(int64_t us, const atomic_bool *stopping)
+{
+	const int64_t step_us = 100 * US_PER_MS;
+
+	for (; !stopping || !atomic_load(stopping); us -= step_us) {
+		if (us <= 0)
+			return true;
+		usleep((useconds_t)(us < step_us ? us : step_us));
+	}
+	return false;
 }

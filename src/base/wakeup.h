@@ -11,6 +11,7 @@
 #pragma once
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -29,3 +30,6 @@ void wakeup_knock(void *w);
 
 /* Returns at the next knock, or when CLOCK_MONOTONIC reaches `until_us`. */
 void wakeup_wait(struct wakeup *w, int64_t until_us);
+
+/* Sleeps for that long.  It returns false soon after `stopping`, which may be NULL, has become true. */
+bool sleep_unless_stopping(int64_t us, const atomic_bool *stopping);

@@ -4,44 +4,18 @@
 #include "role/follows/follower.h"
 #include "role/follows/resolver.h"
 #include "server/process.h"
-
-/* Other threads wake it through `wakeup`, which outlives the thread. */
-struct follow_thread {
-	struct follow_threads *all;
-	struct wakeup wakeup;
-	struct role_thread *thread;
-};
+#include "server/runtime/role_pool.h"
 
 struct follow_threads {
 	struct name_resolver resolver;
 	struct follower *follower;
 	atomic_bool stopping;
-	size_t n;
-	struct follow_thread at[];
+	struct role_pool *pool;
 };
 
-static bool step(void *ctx, int64_t until_us, int64_t *due_us, struct err *err)
+static bool step(void *follower, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
 {
-	struct follow_thread *t = ctx;
-
-	wakeup_wait(&t->wakeup, until_us);
-	if (!atomic_load(&t->all->stopping))
-		return follower_step(t->all->follower, due_us, err);
-	*due_us = clock_mono_us(t->all->resolver.docs.clock) + US_PER_S;
-	return true;
-}
-
-static void wake_one(void *thread)
-{
-	wakeup_knock(&((struct follow_thread *)thread)->wakeup);
-}
-
-static void wake_all(void *ctx)
-{
-	struct follow_threads *threads = ctx;
-
-	for (size_t i = 0; i < threads->n; i++)
-		wake_one(&threads->at[i]);
+	return follower_step(follower, due_us, err);
 }
 
 static struct follow_threads *make(struct server *s)
@@ -49,8 +23,9 @@ static struct follow_threads *make(struct server *s)
 	const struct config *c = s->config;
 	const struct documents docs = { s->store, &s->clock };
 	const size_t n = (size_t)c->follows.concurrency;
-	struct follow_threads *threads = xcalloc(1, sizeof(*threads) + n * sizeof(threads->at[0]));
+	struct follow_threads *threads = xcalloc(1, sizeof(*threads));
 
+	threads->pool = role_pool_new(n);
 	threads->resolver =
 		(struct name_resolver){ docs, s->nodes, c->follows.timeout_us, &threads->stopping };
 	threads->follower = follower_new(&(struct follower_options){
@@ -67,30 +42,24 @@ static struct follow_threads *make(struct server *s)
 			     .network = name_resolver_network(&threads->resolver) },
 		.poll_us = c->follows.poll_us,
 		.per_owner = n < 4 ? 1 : (unsigned)n / 4,
-		.wake = wake_all,
-		.wake_ctx = threads,
+		.wake = role_pool_wake,
+		.wake_ctx = threads->pool,
 	});
-	threads->n = n;
-	for (size_t i = 0; i < n; i++) {
-		threads->at[i].all = threads;
-		wakeup_init(&threads->at[i].wakeup);
-	}
 	return threads;
 }
 
 bool follow_threads_start(struct server *s, struct follow_threads **out, struct err *err)
 {
 	struct follow_threads *threads = make(s);
+	const struct role_thread_options options = { .name = "follows",
+						     .role = threads->follower,
+						     .step = step,
+						     .clock = &s->clock,
+						     .jobs = store_jobs(s->store) };
 
-	for (struct follow_thread *t = threads->at; t < threads->at + threads->n; t++) {
-		if (!role_thread_start(
-			    &(struct role_thread_options){ "follows", t, step, wake_one,
-							   .clock = &s->clock,
-							   .jobs = store_jobs(s->store) },
-			    &t->thread, err)) {
-			follow_threads_free(threads);
-			return false;
-		}
+	if (!role_pool_start(threads->pool, &options, err)) {
+		follow_threads_free(threads);
+		return false;
 	}
 	*out = threads;
 	return true;
@@ -106,8 +75,7 @@ void follow_threads_stop(struct follow_threads *threads)
 	if (!threads)
 		return;
 	atomic_store(&threads->stopping, true);
-	for (size_t i = 0; i < threads->n; i++)
-		role_thread_stop(TAKE(threads->at[i].thread));
+	role_pool_stop(threads->pool);
 }
 
 void follow_threads_free(struct follow_threads *threads)
@@ -115,8 +83,7 @@ void follow_threads_free(struct follow_threads *threads)
 	if (!threads)
 		return;
 	follow_threads_stop(threads);
-	for (size_t i = 0; i < threads->n; i++)
-		wakeup_deinit(&threads->at[i].wakeup);
+	role_pool_free(threads->pool);
 	follower_free(threads->follower);
 	xfree(threads);
 }

@@ -22,6 +22,7 @@ server = declare_dependency(
     'nodes.c',
     'policies.c',
     'process_metrics.c',
+    'runtime/role_pool.c',
     'runtime/role_thread.c',
     'scylla/cluster_cql.c',
     'scylla/cluster_sites.c',
