@@ -15,6 +15,10 @@
 #define TIMEOUT_US (5 * US_PER_S)
 #define CONNECT_US (2 * US_PER_S)
 
+#define TRANSFER_CONNECT_MS 15000L
+#define TRANSFER_RATE_MIN   1024L
+#define TRANSFER_STALL_S    60L
+
 /* The waits are short, because the caller may be a handler thread. */
 static const struct http_retry_policy retry_policy = {
 	.backoff_us = { 100 * US_PER_MS, US_PER_S, 2 },
@@ -36,6 +40,9 @@ struct exchange {
 	struct buf *body;
 	size_t max_reply;
 	struct err refused; /* by the address filter */
+	const struct fetch_transfer *transfer;
+	CURL *curl;
+	struct err aborted; /* by the caller of a transfer */
 };
 
 struct fetcher *fetcher_new(const char *ca_file)
@@ -138,6 +145,56 @@ static size_t take_body(char *bytes, size_t size, size_t n, void *ctx)
 	return size * n;
 }
 
+static size_t take_transfer(char *bytes, size_t size, size_t n, void *ctx)
+{
+	struct exchange *x = ctx;
+	long status = 0;
+	struct err why;
+
+	curl_easy_getinfo(x->curl, CURLINFO_RESPONSE_CODE, &status);
+	if (status != 200)
+		return take_body(bytes, size, n, ctx);
+	if (x->transfer->take(x->transfer->ctx, SLICE_OF(bytes, size * n), &why))
+		return size * n;
+	x->aborted = why;
+	return 0;
+}
+
+static int check_stopping(void *ctx, curl_off_t to_receive UNUSED, curl_off_t received UNUSED,
+			  curl_off_t to_send UNUSED, curl_off_t sent UNUSED)
+{
+	struct exchange *x = ctx;
+
+	if (!x->transfer->stopping || !atomic_load(x->transfer->stopping))
+		return 0;
+	err_set(&x->aborted, ERR_CANCELED, "the server is stopping");
+	return 1;
+}
+
+static void configure_transfer(struct exchange *x, const struct fetch_transfer *transfer,
+			       CURL *curl)
+{
+	x->transfer = transfer;
+	x->curl = curl;
+	curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, transfer->method);
+	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
+	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, TRANSFER_CONNECT_MS);
+	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, TRANSFER_RATE_MIN);
+	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, TRANSFER_STALL_S);
+	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_transfer);
+	curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, check_stopping);
+	curl_easy_setopt(curl, CURLOPT_XFERINFODATA, x);
+	curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+}
+
+static const char *location_of(CURL *curl, struct arena *mem)
+{
+	char *url = NULL;
+
+	curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &url);
+	return url ? arena_printf(mem, "%s", url) : NULL;
+}
+
 static bool discard_body(void *body, struct http_attempt failed UNUSED, int64_t wait_us UNUSED)
 {
 	((struct buf *)body)->len = 0;
@@ -189,15 +246,25 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	for (const char *const *line = request->headers; line && *line; line++)
 		headers = curl_slist_append(headers, *line);
 	configure(fetcher, request, curl);
+	if (request->transfer)
+		configure_transfer(&x, request->transfer, curl);
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
 	curl_easy_setopt(curl, CURLOPT_WRITEDATA, &x);
 	curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &x);
 	last = request->repeatable ? transport_repeat(curl, &retries) : transport_perform(curl);
 	out->status = last.status;
 	out->retry_after_us = last.retry_after_us;
+	out->location = location_of(curl, mem);
+	out->is_transient = http_is_transient(last);
 	cause = transport_error_text(curl, last.code);
 	return_handle(fetcher, curl);
 	curl_slist_free_all(headers);
+	if (x.aborted.code != ERR_NONE) {
+		*err = x.aborted;
+		return false;
+	}
+	if (request->transfer && last.code == CURLE_WRITE_ERROR)
+		last.code = CURLE_OK;
 	if (request->ignore_body && last.status >= 200) {
 		out->body = (struct slice){ 0 };
 		return true;

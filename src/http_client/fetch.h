@@ -1,10 +1,12 @@
 /*
- * fetch.h -- short, blocking HTTP calls to identity and payment providers, OPA, Vault and webhooks.
+ * fetch.h -- blocking HTTP calls to identity and payment providers, OPA, Vault, webhooks, gateways and buckets.
  *
  * Redirects are not followed, and replies are limited in size.  Connections are reused.  Any
  * thread.
  */
 #pragma once
+
+#include <stdatomic.h>
 
 #include "base/arena.h"
 #include "base/err.h"
@@ -31,6 +33,16 @@ struct host_port {
 /* The host and port of a URL of any scheme.  False if it is malformed. */
 bool fetch_url_host(const char *url, struct arena *mem, struct host_port *out) MUST_CHECK;
 
+/* A long transfer has no deadline, and fails if it stays below 1 KiB/s for a minute. */
+struct fetch_transfer {
+	const char *method;
+	const atomic_bool *stopping; /* ends it with ERR_CANCELED; may be NULL */
+	/* Takes the body of a reply with status 200 as it arrives, and may fail the call.  The body of any other reply
+	 * is cut at `max_reply`. */
+	bool (*take)(void *ctx, struct slice bytes, struct err *err);
+	void *ctx;
+};
+
 struct fetch_request {
 	const char *url;
 	const char *header;         /* one extra line, or NULL */
@@ -42,12 +54,15 @@ struct fetch_request {
 	size_t max_reply;           /* bytes; 0: 256 KiB */
 	bool ignore_body; /* only the status matters: the body may be of any size, or cut */
 	bool repeatable;  /* up to 3 attempts within the timeout, by the rule of retry.h */
+	const struct fetch_transfer *transfer; /* NULL: a short call */
 };
 
 struct fetch_reply {
 	long status;
 	struct slice body;      /* in `mem` */
 	int64_t retry_after_us; /* 0: the reply asked for no wait */
+	const char *location;   /* the absolute URL of a redirect, in `mem`; else NULL */
+	bool is_transient; /* by the rule of retry.h; like the status, it is also set after a failure */
 };
 
 /* ERR_UNAVAILABLE if no complete reply arrived. */

@@ -2,7 +2,9 @@
 
 #include <errno.h>
 #include <openssl/x509_vfy.h>
+#include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/ca_bundle.h"
 #include "base/clock.h"
@@ -30,8 +32,10 @@ static bool leads_to_loopback(const char *url)
 
 static void trust_system(CURL *curl)
 {
-	const char *bundle = ca_bundle_instead_of(curl_version_info(CURLVERSION_NOW)->cainfo);
+	const char *bundle = getenv("SSL_CERT_FILE");
 
+	if (!bundle || access(bundle, R_OK) != 0)
+		bundle = ca_bundle_instead_of(curl_version_info(CURLVERSION_NOW)->cainfo);
 	if (bundle) {
 		curl_easy_setopt(curl, CURLOPT_CAINFO, bundle);
 		curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO, bundle);
