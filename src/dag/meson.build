@@ -9,6 +9,7 @@ dag = declare_dependency(
     'build_file.c',
     'build_tree.c',
     'dag_pb.c',
+    'frontier.c',
     'protobuf_wire.c',
     'survey.c',
     'unixfs.c',
@@ -19,3 +20,4 @@ dag = declare_dependency(
 test('dag/walk', executable('dag_walk_test', 'walk_test.c', dependencies: [dag, cmocka]), suite: 'unit')
 test('dag/block_links', executable('block_links_test', 'block_links_test.c', dependencies: [dag, cmocka]), suite: 'unit')
 test('dag/build', executable('dag_build_test', 'build_test.c', dependencies: [dag, cmocka]), suite: 'unit')
+test('dag/frontier', executable('frontier_test', 'frontier_test.c', dependencies: [dag, cmocka]), suite: 'unit')
