@@ -62,7 +62,8 @@ const details = (pin) => [copyable(pin.cid, 'CID'), facts({
   Copies: copyCount(pin), Created: when(pin.created), Expires: when(pin.expires, 'Never'), Priority: pin.priority,
   Mode: capitalized(pin.mode), Tags: chips(pin.tags), Zones: chips(pin.zones), 'Node tags': chips(pin.peer_tags),
   Gateway: pin.url && h('a', { href: pin.url, target: '_blank', rel: 'noopener noreferrer' }, 'Open on the gateway'),
-  Id: h('code', {}, pin.id), Origins: chips(pin.origins), 'Full name': pin.name?.trim() !== pinName(pin) && pin.name?.trim(),
+  Id: h('code', {}, pin.id), Origins: chips([...pin.origins ?? [], ...pin.origin_urls ?? []]),
+  'Full name': pin.name?.trim() !== pinName(pin) && pin.name?.trim(),
   Metadata: chips(Object.entries(pin.meta ?? {}).map(([key, value]) => `${key}=${value}`)),
 })];
 

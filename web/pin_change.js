@@ -39,12 +39,15 @@ export async function replace(shown) {
 /** @param {Pin} shown */
 export const addOrigin = (shown) => formDialog({
   title: 'Add origin',
-  body: field('Address', 'origin', { required: true, placeholder: '/dns4/…/tcp/4001/p2p/12D3Koo…', hint: 'A node that has the content.' }),
+  body: field('Address', 'origin', { required: true, placeholder: '/dns4/…/tcp/4001/p2p/12D3Koo…', hint: 'The multiaddr of a node that has the content, or the URL of a gateway.' }),
   submit: 'Add',
   async run({ origin }) {
     /** @type {Pin} */
-    const { origins = [], revision } = await callPin('GET', shown);
-    await callPin('PATCH', shown, '', { headers: { 'If-Match': `"${revision}"` }, body: { origins: [...new Set([origin, ...origins])] } });
+    const { origins = [], origin_urls: urls, revision } = await callPin('GET', shown);
+    const body = /^https?:/i.test(origin)
+      ? { origins, origin_urls: [...new Set([origin, ...urls ?? []])] }
+      : { origins: [...new Set([origin, ...origins])], origin_urls: urls };
+    await callPin('PATCH', shown, '', { headers: { 'If-Match': `"${revision}"` }, body });
     toast('Origin added. Failed copies are tried again.');
   },
 });

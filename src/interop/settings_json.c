@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "base/clock.h"
+#include "model/origin_url.h"
 #include "model/time_text.h"
 
 #define REPEATS \
@@ -79,9 +80,30 @@ static void write_value(struct json_writer *w, enum pin_setting_kind kind, const
 	}
 }
 
+/* An empty list is written too, because it clears the setting. */
+static void write_origins(struct json_writer *w, const char *name, struct slice_list origins)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct slice_list multiaddrs = origins_multiaddrs(origins, mem);
+	const struct slice_list urls = origins_urls(origins, mem);
+
+	if (multiaddrs.n > 0 || urls.n == 0) {
+		json_key(w, name);
+		write_list(w, &multiaddrs);
+	}
+	if (urls.n > 0) {
+		json_key(w, ORIGIN_URLS);
+		write_list(w, &urls);
+	}
+}
+
 void settings_json_write(struct json_writer *w, const struct pin_settings *settings, unsigned which)
 {
 	FOR_EACH_SETTING (s, which) {
+		if (s->bit == SETTING_ORIGINS) {
+			write_origins(w, s->name, settings->origins);
+			continue;
+		}
 		json_key(w, s->name);
 		write_value(w, s->kind, pin_setting_in(s, settings));
 	}
@@ -122,7 +144,12 @@ size_t settings_json_fields(unsigned which, size_t offset, struct json_field *ou
 					      .max = s->max };
 		n++;
 	}
-	return n;
+	if (!(which & SETTING_ORIGINS))
+		return n;
+	out[n] = (struct json_field){ .name = ORIGIN_URLS,
+				      .kind = JSON_LIST,
+				      .offset = offset + n * step };
+	return n + 1;
 }
 
 bool settings_json_replicas(const json_t *value, int32_t *min, int32_t *max, struct err *err)
@@ -223,8 +250,10 @@ static bool read_value(const struct settings_json *members, size_t i, const stru
 	case KIND_PAIRS:
 		return settings_json_meta(members->at[i].other, mem, out, err);
 	case KIND_WORDS:
-	case KIND_ADDRESSES:
 		return read_list(members->at[i].other, s, mem, out, err);
+	case KIND_ADDRESSES:
+		return read_list(members->at[i].other, s, mem, out, err) &&
+		       origins_refuse_urls(*(const struct slice_list *)out, err);
 	case KIND_RANGE:
 		return settings_json_replicas(members->at[i].other, &numbers[0], &numbers[1], err);
 	case KIND_NUMBER:
@@ -235,6 +264,28 @@ static bool read_value(const struct settings_json *members, size_t i, const stru
 	case KIND_SWITCH:
 		return read_gateway(members->at[i].text, mem, out, err);
 	}
+	return true;
+}
+
+static bool add_origin_urls(const json_t *value, struct arena *mem, struct slice_list *origins,
+			    struct err *err)
+{
+	struct slice_list urls, all = { .at = arena_new_array(mem, struct slice, PIN_ORIGINS_MAX) };
+
+	if (!json_strings(value, ORIGIN_URLS, PIN_ORIGINS_MAX, mem, &urls.at, &urls.n, err))
+		return false;
+	if (urls.n + origins->n > PIN_ORIGINS_MAX)
+		return err_set(err, ERR_INVALID,
+			       "origins and " ORIGIN_URLS " may have %d entries together",
+			       PIN_ORIGINS_MAX);
+	for (size_t i = 0; i < origins->n; i++)
+		all.at[all.n++] = origins->at[i];
+	for (size_t i = 0; i < urls.n; i++) {
+		if (!origin_url_check(urls.at[i], err))
+			return err_wrap(err, ORIGIN_URLS "[%zu]", i);
+		all.at[all.n++] = urls.at[i];
+	}
+	*origins = all;
 	return true;
 }
 
@@ -253,5 +304,8 @@ bool settings_json_read(const struct settings_json *members, unsigned which, uin
 		*given |= is_there ? s->bit : 0;
 		i++;
 	}
-	return true;
+	if (!(which & SETTING_ORIGINS) || !(found >> i & 1))
+		return true;
+	*given |= SETTING_ORIGINS;
+	return add_origin_urls(members->at[i].other, mem, &out->origins, err);
 }

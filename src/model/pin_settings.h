@@ -49,7 +49,7 @@ enum pin_setting_bit {
 	int32_t rf_min, rf_max;      /* 1..PIN_REPLICAS_MAX, or REPLICAS_EVERYWHERE */ \
 	int32_t priority;            /* higher first; 0 is normal */                   \
 	int64_t expires_at;          /* us; 0: never */                                \
-	struct slice_list origins;   /* multiaddrs to fetch from, as text, as given */
+	struct slice_list origins;   /* multiaddrs and URLs to fetch from, as given */
 
 struct pin_settings {
 	PIN_SETTINGS_MEMBERS

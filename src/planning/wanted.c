@@ -1,6 +1,7 @@
 #include "planning/wanted.h"
 
 #include "model/lost_found.h"
+#include "model/origin_url.h"
 
 /* How many replacements of replacements are followed, none of which was pinned.  Behind that
  * nothing is known, and the copies stay. */
@@ -139,7 +140,7 @@ static void add_origins(const struct request *r, struct slice_list *out)
 
 		while (seen < out->n && !slice_eq(out->at[seen], from->at[k]))
 			seen++;
-		if (seen == out->n)
+		if (seen == out->n && !origin_is_url(from->at[k]))
 			out->at[out->n++] = from->at[k];
 	}
 }

@@ -12,6 +12,9 @@ enum exit_code pin_body(const struct invocation *in, json_t *body);
 /* Adds the pin options that were given to `body`, a PinPatch. */
 enum exit_code pin_changes(const struct invocation *in, json_t *body);
 
+/* Moves the URLs among the origins of a request to their own member. */
+void pin_separate_urls(json_t *body);
+
 /* Calls `method` on each argument and prints the pin that comes back. */
 enum exit_code pin_call_each(struct invocation *in, const char *method, const char *behind,
 			     const json_t *body);

@@ -7,12 +7,13 @@
 #include "cli/commands.h"
 #include "cli/outcome.h"
 #include "cli/table.h"
+#include "model/origin_url.h"
 #include "model/pin.h"
 
 /* The new origins come first, and the oldest go if there are too many. */
 static enum exit_code add_origins(struct client *client, const char *what)
 {
-	CLEANUP(json) json_t *body = json_object(), *pin = NULL;
+	CLEANUP(json) json_t *body = json_object(), *pin = NULL, *earlier = json_array();
 	enum exit_code code = pin_body(client->in, body);
 	json_t *origins = json_object_get(body, "origins"), *old;
 	const char *path;
@@ -24,7 +25,10 @@ static enum exit_code add_origins(struct client *client, const char *what)
 		code = client_call(client, "GET", path, NULL, &pin);
 	if (code)
 		return code;
-	json_array_foreach(json_object_get(pin, "origins"), i, old)
+	json_array_extend(origins, json_object_get(body, ORIGIN_URLS));
+	json_array_extend(earlier, json_object_get(pin, ORIGIN_URLS));
+	json_array_extend(earlier, json_object_get(pin, "origins"));
+	json_array_foreach(earlier, i, old)
 	{
 		size_t k = 0;
 
@@ -38,6 +42,7 @@ static enum exit_code add_origins(struct client *client, const char *what)
 				text_cleaned(json_is_string(old) ? json_string_value(old) : "one",
 					     client->in->mem));
 	}
+	pin_separate_urls(body);
 	return client_call(client, "PATCH", path, body, NULL);
 }
 

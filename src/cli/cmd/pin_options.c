@@ -3,8 +3,10 @@
 
 #include "cli/ask.h"
 #include "cli/cmd/cmd_pin.h"
+#include "model/origin_url.h"
 #include "model/pin.h"
 #include "model/pin_settings.h"
+#include "json/json_reader.h"
 
 static const struct ask_member other_members[] = {
 	{ .option = "ttl", .name = "ttl", .kind = ASK_TEXT },
@@ -26,6 +28,21 @@ static struct ask_member member_of(const struct pin_setting *s, struct arena *me
 	return (struct ask_member){ .option = flag, .name = s->name, .kind = kinds[s->kind] };
 }
 
+void pin_separate_urls(json_t *body)
+{
+	json_auto_t *urls = json_array();
+	json_t *origins = json_object_get(body, "origins");
+
+	for (size_t i = json_array_size(origins); i-- > 0;) {
+		if (!origin_is_url(json_slice(json_array_get(origins, i))))
+			continue;
+		json_array_insert(urls, 0, json_array_get(origins, i));
+		json_array_remove(origins, i);
+	}
+	if (json_array_size(urls) > 0)
+		json_object_set(body, ORIGIN_URLS, urls);
+}
+
 enum exit_code pin_changes(const struct invocation *in, json_t *body)
 {
 	FOR_EACH_SETTING (s, SETTINGS_ALL) {
@@ -35,6 +52,7 @@ enum exit_code pin_changes(const struct invocation *in, json_t *body)
 		if (code)
 			return code;
 	}
+	pin_separate_urls(body);
 	return ask_build(in, other_members, ARRAY_LEN(other_members), body);
 }
 

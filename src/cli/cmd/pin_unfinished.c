@@ -87,7 +87,7 @@ void unfinished_print(struct client *client, const json_t *pin)
 	CLEANUP(json) json_t *report = NULL;
 
 	if (is_set(unfinished, "not_found")) {
-		printf("%s\nTo add an origin, run `pinfold pin retry %s%s --origin MULTIADDR`.\n",
+		printf("%s\nTo add an origin, run `pinfold pin retry %s%s --origin ADDRESS`.\n",
 		       unfinished_lines(pin, mem), id, owner);
 		return;
 	}

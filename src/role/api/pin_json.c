@@ -6,6 +6,7 @@
 #include "content/published.h"
 #include "model/cid.h"
 #include "model/duration.h"
+#include "model/origin_url.h"
 #include "model/time_text.h"
 #include "store/damage_index.h"
 #include "store/shown.h"
@@ -79,6 +80,7 @@ bool psa_read_pin(const json_t *body, struct arena *mem, struct pin_ask *out, st
 	out->given = (f.name.ptr ? SETTING_NAME : 0) | (f.meta ? SETTING_META : 0);
 	return read_cid(f.cid, mem, out, err) &&
 	       v1_read_strings(f.origins, "origins", PSA_ORIGINS_MAX, mem, &out->origins, err) &&
+	       origins_refuse_urls(out->origins, err) &&
 	       (!f.meta || settings_json_meta(f.meta, mem, &out->meta, err));
 }
 
@@ -310,6 +312,17 @@ static void write_info(struct json_writer *w, const struct owner_pin *row,
 	json_end_object(w);
 }
 
+static void write_psa_settings(struct json_writer *w, struct pin_settings settings)
+{
+	CLEANUP(arena_free) struct arena *mem = settings.origins.n > 0 ? arena_new() : NULL;
+
+	if (mem)
+		settings.origins = origins_multiaddrs(settings.origins, mem);
+	settings_json_write(w, &settings,
+			    settings_json_shown(&settings) &
+				    (SETTING_NAME | SETTING_ORIGINS | SETTING_META));
+}
+
 void psa_write_status(struct json_writer *w, const struct owner_pin *row,
 		      const struct pin_extra *extra)
 {
@@ -324,9 +337,7 @@ void psa_write_status(struct json_writer *w, const struct owner_pin *row,
 	json_key(w, "pin");
 	json_begin_object(w);
 	json_key_cid(w, row->cid, (char)row->cid_base);
-	settings_json_write(w, &row->settings,
-			    settings_json_shown(&row->settings) &
-				    (SETTING_NAME | SETTING_ORIGINS | SETTING_META));
+	write_psa_settings(w, row->settings);
 	json_end_object(w);
 	json_key(w, "delegates");
 	delegates_write(extra->delegates, row, extra->view, w);

@@ -7,6 +7,7 @@
 #include "model/duration.h"
 #include "model/excerpt.h"
 #include "model/multiaddr.h"
+#include "model/origin_url.h"
 #include "model/time_text.h"
 #include "model/utf8.h"
 
@@ -96,6 +97,9 @@ static bool check_origins(struct slice_list in, struct arena *mem, struct slice_
 		struct multiaddr *addr = &addrs[i];
 		struct peer_id peer;
 
+		addr->len = 0;
+		if (origin_url_check(in.at[i], &(struct err){ 0 }))
+			continue;
 		if (!multiaddr_parse(in.at[i], addr, err))
 			return err_wrap(err, "origins[%zu]", i);
 		if (!multiaddr_peer(addr, &peer))

@@ -3,6 +3,7 @@
 
 #include "model/duration.h"
 #include "model/excerpt.h"
+#include "model/origin_url.h"
 #include "model/time_text.h"
 #include "net/url.h"
 #include "role/api/ipfs_cluster/ic.h"
@@ -129,5 +130,6 @@ bool ic_query_pin(const struct ic_query *q, struct arena *mem, struct pin_ask *o
 			out->meta.at[out->meta.n++] =
 				(struct pair){ SLICE_OF(p.key.ptr + 5, p.key.len - 5), p.value };
 	}
-	return read_replicas(q, mem, out, err) && read_expiry(q, out, err);
+	return origins_refuse_urls(out->origins, err) && read_replicas(q, mem, out, err) &&
+	       read_expiry(q, out, err);
 }

@@ -1,5 +1,6 @@
 /* Pinfold's requests, copies and nodes as ipfs-cluster's pins, statuses and peers. */
 #include "interop/cluster_pin_json.h"
+#include "model/origin_url.h"
 #include "model/peer_id.h"
 #include "model/time_text.h"
 #include "role/api/ipfs_cluster/ic.h"
@@ -223,6 +224,7 @@ void ic_write_status(const struct call *c, const struct ic_pin *pin, const struc
 		     unsigned filter, struct buf *out)
 {
 	static const struct owner_pin absent = { .created_at = TIME_TEXT_MIN };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct owner_pin *row = pin->row ? pin->row : &absent;
 	struct json_writer w = json_writer(out);
 	size_t begin = out->len, matches = 0;
@@ -231,7 +233,7 @@ void ic_write_status(const struct call *c, const struct ic_pin *pin, const struc
 	json_key_cid(&w, pin->cid, 0);
 	json_key_str(&w, "name", row->name);
 	json_key_strings(&w, "allocations", pin->allocations);
-	json_key_strings(&w, "origins", row->origins);
+	json_key_strings(&w, "origins", origins_multiaddrs(row->origins, mem));
 	json_key_time(&w, "created", row->created_at);
 	write_metadata(&w, row->meta);
 	json_key(&w, "peer_map");
