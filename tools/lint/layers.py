@@ -18,9 +18,9 @@ PLANNING = f"{SERVICE} service"
 SERVICES = "service/access service/audit service/billing service/follows service/pins service/webhooks"
 ROLE = f"{PLANNING} {SERVICES} planning json net grpc kubo slo"
 ROLES = "role/api role/auth role/billing role/webhooks role/planner role/reconciler role/ttl role/worker"
-ROLES += " role/coordinator role/follows role/checker role/relay role/attention"
+ROLES += " role/coordinator role/follows role/checker role/relay role/offsite role/attention"
 BACK_ENDS = "store/mem store/rocksdb store/scylla bus/local bus/nats"
-ASSEMBLED = f"{ROLE} {ROLES} {BACK_ENDS} backup nodes remote remote/hub remote/agent config cql server/runtime"
+ASSEMBLED = f"{ROLE} {ROLES} {BACK_ENDS} backup offsite nodes remote remote/hub remote/agent config cql server/runtime"
 SERVER = f"{ASSEMBLED} server/scylla server"
 
 BELOW = {  # folder: what it may include besides itself
@@ -57,6 +57,7 @@ BELOW = {  # folder: what it may include besides itself
     "service/webhooks": PLANNING,
     "planning": f"{PLANNING} service/billing",
     "backup": PLANNING,
+    "offsite": f"{PLANNING} backup",
     "migrate": f"{PLANNING} service/pins service/audit service/billing json kubo service/webhooks service/follows",
     "role/coordinator": ROLE,
     "role/worker": f"{ROLE} role/coordinator",
@@ -69,7 +70,8 @@ BELOW = {  # folder: what it may include besides itself
     "nodes": f"{ROLE} role/worker",
     "content": f"{ROLE} role/worker nodes",
     "role/checker": f"{ROLE} role/worker nodes",
-    "role/relay": f"{ROLE} role/worker nodes content",
+    "role/relay": f"{ROLE} role/worker nodes content offsite",
+    "role/offsite": f"{ROLE} role/worker nodes content offsite backup",
     "role/follows": f"{ROLE} role/worker nodes content",
     "role/attention": f"{ROLE} role/worker nodes backup",
     "role/api": f"{ROLE} nodes content migrate backup role/attention role/reconciler role/worker",

@@ -1,0 +1,140 @@
+#include "offsite/s3_request.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "offsite/s3_reply.h"
+
+#define HEADER(name, text) { .key = SLICE_LIT(name), .value = SLICE_LIT(text) }
+#define HOST               HEADER("host", "examplebucket.s3.amazonaws.com")
+#define DATE               HEADER("x-amz-date", "20130524T000000Z")
+#define NO_BODY                        \
+	HEADER("x-amz-content-sha256", \
+	       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855")
+#define ALL(array) { .at = (array), .n = ARRAY_LEN(array) }
+
+static void assert_signature(struct s3_signed request, const char *expected)
+{
+	const struct s3_credentials example = { .access_key = "EXAMPLE",
+						.secret_key =
+							"wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
+						.region = "us-east-1" };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	assert_string_equal(strrchr(s3_authorization(&request, &example, mem), '=') + 1, expected);
+}
+
+/* The four examples of "Signature Calculations for the Authorization Header" in Amazon's S3 API reference. */
+static void amazons_examples_get_their_signatures(void **state UNUSED)
+{
+	struct pair plain[] = { HOST, NO_BODY, DATE };
+	struct pair range[] = { HOST, HEADER("range", "bytes=0-9"), NO_BODY, DATE };
+	struct pair put[] = {
+		HEADER("date", "Fri, 24 May 2013 00:00:00 GMT"), HOST,
+		HEADER("x-amz-content-sha256",
+		       "44ce7dd67c959e0d3524ffac1771dfbba87d2b6b4b4e99e42034a8b803f8b072"),
+		DATE, HEADER("x-amz-storage-class", "REDUCED_REDUNDANCY")
+	};
+
+	assert_signature(
+		(struct s3_signed){
+			.method = "GET", .path = "/test.txt", .query = "", .headers = ALL(range) },
+		"f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41");
+	assert_signature((struct s3_signed){ .method = "PUT",
+					     .path = "/test%24file.text",
+					     .query = "",
+					     .headers = ALL(put) },
+			 "98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd");
+	assert_signature((struct s3_signed){ .method = "GET",
+					     .path = "/",
+					     .query = "lifecycle=",
+					     .headers = ALL(plain) },
+			 "fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543");
+	assert_signature((struct s3_signed){ .method = "GET",
+					     .path = "/",
+					     .query = "max-keys=2&prefix=J",
+					     .headers = ALL(plain) },
+			 "34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7");
+}
+
+static void a_url_names_the_bucket_the_prefix_and_the_region(void **state UNUSED)
+{
+	static const char *const cases[][2] = {
+		{ "http://127.0.0.1:9000/pins", "/pins  us-east-1" },
+		{ "https://s3.eu-central-1.amazonaws.com/pins/a/b/", "/pins a/b/ eu-central-1" },
+		{ "https://my-pins.s3.dualstack.eu-west-1.amazonaws.com/a", " a/ eu-west-1" },
+		{ "https://s3.my-company.example/pins", "/pins  us-east-1" },
+		{ "https://s3.example.org/", "refused" },
+		{ "https://s3.example.org/pins/../other", "refused" },
+		{ "https://s3.example.org/pins/a%20b", "refused" },
+		{ "https://key:secret@s3.example.org/pins", "refused" },
+		{ "s3://pins", "refused" },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct s3_address a;
+		const bool ok = s3_address_parse(cases[i][0], mem, &a, &(struct err){ 0 });
+
+		assert_string_equal(ok ? arena_printf(mem, "%s %s %s", a.bucket_path, a.prefix,
+						      a.region)
+				       : "refused",
+				    cases[i][1]);
+	}
+}
+
+static void a_listing_counts_only_if_it_is_whole(void **state UNUSED)
+{
+	struct slice xml = SLICE_LIT(
+		"<?xml version='1.0'?><ListBucketResult "
+		"xmlns='http://s3.amazonaws.com/doc/2006-03-01/'>"
+		"<Prefix>p/</Prefix><IsTruncated>true</"
+		"IsTruncated><NextContinuationToken>a&amp;b=</NextContinuationToken>"
+		"<Contents><Key>p/</Key><Size>0</Size></Contents><Contents><Key>p/..</Key></"
+		"Contents><Contents><Size>7</Size><Key>p/file</Key></Contents>"
+		"<CommonPrefixes><Prefix>p/folder/</Prefix></CommonPrefixes></ListBucketResult>");
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct s3_listing listing;
+	struct err err;
+
+	assert_true(s3_listing_parse(xml, "p/", mem, &listing, &err));
+	assert_string_equal(listing.token, "a&b=");
+	assert_int_equal(listing.page.n, 2);
+	assert_int_equal(listing.page.at[0].size, 7);
+	assert_string_equal(listing.page.at[1].name, "folder");
+	assert_true(listing.page.at[1].is_folder);
+	while (xml.len-- > 0)
+		assert_false(s3_listing_parse(xml, "p/", mem, &listing, &err));
+	assert_false(s3_listing_parse(SLICE_LIT("<html/>"), "", mem, &listing, &err));
+	assert_false(s3_listing_parse(
+		SLICE_LIT("<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>"),
+		"", mem, &listing, &err));
+}
+
+static void an_error_has_a_code_that_decides_about_a_retry(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct s3_error error = s3_error_parse(
+		SLICE_LIT("<Error><Code>RequestTimeout</Code><Message>a\nb</Message></Error>"),
+		mem);
+
+	assert_string_equal(error.message, "a?b");
+	assert_true(s3_error_is_transient(400, error));
+	assert_false(s3_error_is_transient(403, s3_error_parse(SLICE_LIT("no XML"), mem)));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(amazons_examples_get_their_signatures),
+		cmocka_unit_test(a_url_names_the_bucket_the_prefix_and_the_region),
+		cmocka_unit_test(a_listing_counts_only_if_it_is_whole),
+		cmocka_unit_test(an_error_has_a_code_that_decides_about_a_retry),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
