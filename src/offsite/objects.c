@@ -1,0 +1,168 @@
+#include "offsite/objects.h"
+
+#include <assert.h>
+#include <ctype.h>
+#include <dirent.h>
+#include <stdlib.h>
+
+#include "offsite/objects_backend.h"
+
+static bool open_bucket(struct objects *o, const struct objects_options *options, struct err *err)
+{
+	if (!s3_address_parse(options->url, o->mem, &o->address, err))
+		return err_wrap(err, "offsite.url");
+	if (!*options->access_key || !*options->secret_key)
+		return err_set(
+			err, ERR_INVALID,
+			"offsite.url: a bucket needs offsite.access_key and offsite.secret_key");
+	o->ops = &s3_ops;
+	o->credentials = (struct s3_credentials){ .access_key = options->access_key,
+						  .secret_key = options->secret_key,
+						  .region = *options->region ? options->region
+									     : o->address.region };
+	o->fetcher = fetcher_new(NULL);
+	return true;
+}
+
+bool objects_open(const struct objects_options *options, struct objects **out, struct err *err)
+{
+	struct arena *mem = arena_new();
+	CLEANUP(objects_close) struct objects *o = arena_new_of(mem, struct objects);
+
+	*o = (struct objects){ .ops = &directory_ops, .mem = mem, .stopping = options->stopping };
+	if (slice_starts_with(slice_str(options->url), "file:///"))
+		o->directory = options->url + strlen("file://");
+	else if (!open_bucket(o, options, err))
+		return false;
+	*out = TAKE(o);
+	return true;
+}
+
+void objects_close(struct objects *o)
+{
+	if (!o)
+		return;
+	fetcher_free(o->fetcher);
+	arena_free(o->mem);
+}
+
+bool objects_identify(struct objects *o, bool was_used, uint32_t *id, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(buf_free) struct buf marker = { 0 };
+	struct rand rand;
+
+	if (was_used && o->directory && !directory_check_marker(o, err))
+		return false;
+	if (!objects_get(o, OBJECTS_MARKER, &marker, &(bool){ false }, err))
+		return false;
+	if (marker.len == 0) {
+		rand_init_system(&rand);
+		buf_printf(&marker,
+			   "An off-site copy of Pinfold, %s.\nSTORE/index/ lists the pins, and "
+			   "`ipfs dag import STORE/content/CID/*.car` restores one.\n",
+			   hex_random(&rand, 16, mem));
+		if (!objects_put(o, OBJECTS_MARKER, buf_slice(&marker), NULL, err))
+			return false;
+	}
+	*id = slice_hash(buf_slice(&marker));
+	return true;
+}
+
+static bool check_running(const struct objects *o, struct err *err)
+{
+	return !o->stopping || !atomic_load(o->stopping) ||
+	       err_set(err, ERR_CANCELED, "the server is stopping");
+}
+
+bool objects_put(struct objects *o, const char *key, struct slice bytes,
+		 const struct digest *sha256, struct err *err)
+{
+	if (bytes.len > OBJECT_MAX)
+		return err_set(err, ERR_TOO_MUCH, "an object would be larger than 64 MiB");
+	return check_running(o, err) && o->ops->put(o, key, bytes, sha256, err);
+}
+
+bool objects_get(struct objects *o, const char *key, struct buf *out, bool *found, struct err *err)
+{
+	out->len = 0;
+	return check_running(o, err) && o->ops->get(o, key, out, found, err);
+}
+
+bool objects_delete(struct objects *o, const char *key, struct err *err)
+{
+	return check_running(o, err) && o->ops->remove(o, key, err);
+}
+
+bool object_name_is_valid(const char *name)
+{
+	for (const char *c = name; *c; c++)
+		if (!isalnum((unsigned char)*c) && !strchr("-._", *c))
+			return false;
+	return *name && *name != '.';
+}
+
+void object_page_add(struct object_page *page, struct object_entry entry, struct arena *mem)
+{
+	if (!object_name_is_valid(entry.name))
+		return;
+	page->at = arena_grow(mem, page->at, page->n, &page->cap, sizeof(*page->at));
+	page->at[page->n++] = entry;
+}
+
+bool objects_list(struct objects *o, const char *folder, struct object_cursor *cursor,
+		  struct arena *mem, struct object_page *page, struct err *err)
+{
+	assert(!cursor->is_done);
+	return check_running(o, err) && o->ops->list(o, folder, cursor, mem, page, err);
+}
+
+void object_cursor_close(struct object_cursor *cursor)
+{
+	if (cursor->directory)
+		closedir(cursor->directory);
+	buf_free(&cursor->token);
+	*cursor = (struct object_cursor){ 0 };
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+	return strcmp(((const struct object_entry *)a)->name,
+		      ((const struct object_entry *)b)->name);
+}
+
+bool objects_list_all(struct objects *o, const char *folder, struct arena *mem,
+		      struct object_page *out, struct err *err)
+{
+	struct object_cursor cursor = { 0 };
+	bool ok = true;
+
+	*out = (struct object_page){ 0 };
+	while (ok && !cursor.is_done)
+		ok = objects_list(o, folder, &cursor, mem, out, err);
+	object_cursor_close(&cursor);
+	if (out->n > 0)
+		qsort(out->at, out->n, sizeof(*out->at), compare_entries);
+	return ok;
+}
+
+const struct object_entry *object_page_find(const struct object_page *page, const char *name)
+{
+	const struct object_entry key = { .name = name };
+
+	return page->n > 0 ? bsearch(&key, page->at, page->n, sizeof(key), compare_entries) : NULL;
+}
+
+bool objects_delete_all(struct objects *o, const char *folder, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct object_page page;
+
+	if (!objects_list_all(o, folder, mem, &page, err))
+		return false;
+	for (size_t i = page.n; i-- > 0;)
+		if (!page.at[i].is_folder &&
+		    !objects_delete(o, arena_printf(mem, "%s%s", folder, page.at[i].name), err))
+			return false;
+	return true;
+}

@@ -1,0 +1,30 @@
+/* objects_backend.h -- what the two back ends of objects.h implement; private to this folder. */
+#pragma once
+
+#include "http_client/fetch.h"
+#include "offsite/objects.h"
+#include "offsite/s3_request.h"
+
+struct objects_ops {
+	typeof(objects_put) *put;
+	typeof(objects_get) *get;
+	typeof(objects_delete) *remove;
+	typeof(objects_list) *list;
+};
+
+extern const struct objects_ops directory_ops, s3_ops;
+
+struct objects {
+	const struct objects_ops *ops;
+	struct arena *mem;
+	const atomic_bool *stopping;
+
+	const char *directory; /* NULL for a bucket */
+
+	struct s3_address address;
+	struct s3_credentials credentials;
+	struct fetcher *fetcher;
+};
+
+/* Fails with advice unless the directory has its marker. */
+bool directory_check_marker(const struct objects *o, struct err *err) MUST_CHECK;
