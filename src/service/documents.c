@@ -202,6 +202,30 @@ bool documents_put(const struct documents *docs, struct doc_name name, const jso
 	return documents_edit(docs, name, put_body, &put, err);
 }
 
+bool documents_get_record(const struct documents *docs, struct doc_name name, struct arena *mem,
+			  void *out, bool *found, struct err *err)
+{
+	CLEANUP(json_decref) json_t *body = NULL;
+
+	if (!documents_get(docs, name, &body, err))
+		return false;
+	if (found)
+		*found = body != NULL;
+	return !body || fields_read(&(struct field_context){ .mem = mem },
+				    document_schema(name.kind)->fields, body, out, err);
+}
+
+bool documents_put_record(const struct documents *docs, struct doc_name name, const void *record,
+			  int64_t expires_at, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *body = json_object();
+
+	fields_write(&(struct field_context){ .mem = mem }, document_schema(name.kind)->fields,
+		     record, body);
+	return documents_put(docs, name, body, expires_at, err);
+}
+
 bool documents_create(const struct documents *docs, struct doc_name name, const json_t *body,
 		      int64_t expires_at, bool *created, struct err *err)
 {

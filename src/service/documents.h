@@ -72,6 +72,14 @@ bool documents_edit(const struct documents *docs, struct doc_name name, doc_edit
 bool documents_put(const struct documents *docs, struct doc_name name, const json_t *body,
 		   int64_t expires_at, struct err *err) MUST_CHECK;
 
+/* Reads a document into the zeroed struct of its kind's field table, in `mem`.  `found` may be NULL. */
+bool documents_get_record(const struct documents *docs, struct doc_name name, struct arena *mem,
+			  void *out, bool *found, struct err *err) MUST_CHECK;
+
+/* Creates or replaces a document from such a struct. */
+bool documents_put_record(const struct documents *docs, struct doc_name name, const void *record,
+			  int64_t expires_at, struct err *err) MUST_CHECK;
+
 /* Creates a document unless it exists.  Of concurrent callers exactly one gets *created. */
 bool documents_create(const struct documents *docs, struct doc_name name, const json_t *body,
 		      int64_t expires_at, bool *created, struct err *err) MUST_CHECK;

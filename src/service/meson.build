@@ -70,6 +70,7 @@ service = declare_dependency(
     'node_checks.c',
     'node_findings.c',
     'number_setting.c',
+    'offsite_state.c',
     'op_log.c',
     'owner_pages.c',
     'owners.c',

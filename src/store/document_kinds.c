@@ -6,6 +6,7 @@
 #include "billing/price_history.h"
 #include "records/follow_record.h"
 #include "records/job_record.h"
+#include "records/offsite_record.h"
 #include "records/open_invoice_record.h"
 #include "records/scrub_record.h"
 #include "records/traffic_record.h"
@@ -571,6 +572,61 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_RESEAL,
 		.removal = DOC_REMOVAL_DELETE,
 		.secret = true,
+	},
+	[DOCUMENT_ORIGIN_STATUS] = {
+		.name = "origin_status",
+		.purpose = "The last fetch of a CID from a gateway that an owner has named. The document expires after a week.",
+		.scope = "CID",
+		.key = "owner, a space and the URL",
+		.fields = origin_status_fields,
+		.owner = DOC_OWNER_KEY_PREFIX,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_OFFSITE] = {
+		.name = "offsite",
+		.purpose = "A CID in the off-site copy. After a restore or a move it is rebuilt from the files.",
+		.scope = "the top 12 bits of the CID's bucket, in hex",
+		.key = "CID",
+		.fields = offsite_record_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_OFFSITE_STATUS] = {
+		.name = "offsite_status",
+		.purpose = "What the server that writes the off-site copy reports.",
+		.scope = "`all`",
+		.key = "`status`",
+		.fields = offsite_status_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_OFFSITE_ORDER] = {
+		.name = "offsite_order",
+		.purpose = "Work for that server, which deletes the document when it is done.",
+		.scope = "`all`",
+		.key = "a CID, `scan` or `sync`",
+		.fields = offsite_order_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_DISCARD,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_OFFSITE_OPT_OUT] = {
+		.name = "offsite_opt_out",
+		.purpose = "The owner's content is not written to the off-site copy.",
+		.scope = "owner",
+		.key = "`offsite`",
+		.fields = no_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_REVIEW,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_DELETE,
 	},
 	[DOCUMENT_METERING] = {
 		.name = "metering",

@@ -1,0 +1,171 @@
+#include "records/offsite_record.h"
+
+#include <stdlib.h>
+
+#include "records/value_fields.h"
+
+const char *offsite_files_name(unsigned value)
+{
+	static const char *const names[] = {
+		[FILES_NONE] = "none",
+		[FILES_PARTIAL] = "partial",
+		[FILES_WHOLE] = "whole",
+		[FILES_DAMAGED] = "damaged",
+	};
+
+	return value < ARRAY_LEN(names) ? names[value] : NULL;
+}
+
+const char *offsite_state_name(unsigned value)
+{
+	static const char *const names[] = {
+		[OFFSITE_WAITING] = "waiting",       [OFFSITE_WRITTEN] = "written",
+		[OFFSITE_DAMAGED] = "damaged",       [OFFSITE_DENIED] = "denied",
+		[OFFSITE_LEFT_OUT] = "left_out",     [OFFSITE_OTHER_ZONE] = "other_zone",
+		[OFFSITE_OVER_QUOTA] = "over_quota",
+	};
+
+	return value < ARRAY_LEN(names) ? names[value] : NULL;
+}
+
+const char *offsite_mode_name(unsigned value)
+{
+	static const char *const names[] = {
+		[PIN_DIRECT] = "direct",
+		[PIN_RECURSIVE] = "recursive",
+	};
+
+	return value < ARRAY_LEN(names) ? names[value] : NULL;
+}
+
+static const char *action_name(unsigned value)
+{
+	static const char *const names[] = {
+		[ORDER_SCAN] = "scan",
+		[ORDER_SYNC] = "sync",
+		[ORDER_CHECK] = "check",
+		[ORDER_REMOVE] = "remove",
+	};
+
+	return value < ARRAY_LEN(names) ? names[value] : NULL;
+}
+
+static int compare_pins(const void *a, const void *b)
+{
+	return ulid_cmp(&((const struct offsite_pin *)a)->id, &((const struct offsite_pin *)b)->id);
+}
+
+struct offsite_pin *offsite_record_pin(const struct offsite_record *record, const struct ulid *id)
+{
+	const struct offsite_pin key = { .id = *id };
+
+	return record->n_pins > 0
+		       ? bsearch(&key, record->pins, record->n_pins, sizeof(key), compare_pins)
+		       : NULL;
+}
+
+void offsite_record_sort(struct offsite_record *record)
+{
+	if (record->n_pins > 0)
+		qsort(record->pins, record->n_pins, sizeof(*record->pins), compare_pins);
+}
+
+bool offsite_record_serves(const struct offsite_record *record, struct slice owner)
+{
+	for (size_t i = 0; i < record->n_pins; i++)
+		if (record->pins[i].indexed && slice_eq(record->pins[i].owner, owner))
+			return true;
+	return false;
+}
+
+#define RECORD struct offsite_pin
+static const struct field pin_fields[] = {
+	FIELD("id", field_ulid, id, "The id of the pin.", .flags = FIELD_REQUIRED),
+	FIELD("owner", field_slice, owner, "Its owner."),
+	FIELD("state", field_enum, state, "What `pin get` shows.", .name_of = offsite_state_name),
+	FIELD("indexed", field_int, indexed, "A fingerprint of its entry in the index.",
+	      .max = UINT32_MAX),
+	FIELD("ended_at", field_int, ended_at, "When the record of its end was first seen."),
+	{ NULL },
+};
+#undef RECORD
+
+#define RECORD struct offsite_record
+const struct field offsite_record_fields[] = {
+	FIELD("stamp", field_int, stamp,
+	      "A hash of the URL, the marker and the restore epoch. With another stamp, the files "
+	      "are listed again.",
+	      .max = UINT32_MAX),
+	FIELD("files", field_enum, files, "`partial`, `whole` or `damaged`.",
+	      .name_of = offsite_files_name),
+	FIELD("mode", field_enum, mode, "The mode in the manifest.", .name_of = offsite_mode_name),
+	FIELD("bytes", field_int, bytes, "The size of the parts."),
+	FIELD("pins", field_list, pins, "Its pins, by id.",
+	      FIELD_ITEMS(n_pins, struct offsite_pin, field_object, .fields = pin_fields)),
+	{ NULL },
+};
+#undef RECORD
+
+#define RECORD                    struct offsite_status
+#define COUNT(name, member, text) FIELD(name, field_int, member, text, .flags = FIELD_ALWAYS)
+const struct field offsite_status_fields[] = {
+	COUNT("cids", totals.cids, "The number of CIDs that are whole in the off-site copy."),
+	COUNT("bytes", totals.bytes, "The size of all content there."),
+	COUNT("ended_bytes", totals.ended_bytes,
+	      "The size of the content whose pins have all ended."),
+	COUNT("pins_written", totals.pins[OFFSITE_WRITTEN], "The number of pins that are written."),
+	COUNT("pins_damaged", totals.pins[OFFSITE_DAMAGED],
+	      "The number of pins whose files are damaged."),
+	COUNT("pins_denied", totals.pins[OFFSITE_DENIED], "The number of pins of denied content."),
+	COUNT("pins_left_out", totals.pins[OFFSITE_LEFT_OUT],
+	      "The number of pins whose owner is left out."),
+	COUNT("pins_other_zone", totals.pins[OFFSITE_OTHER_ZONE],
+	      "The number of pins whose zones exclude the off-site copy."),
+	COUNT("pins_over_quota", totals.pins[OFFSITE_OVER_QUOTA],
+	      "The number of pins that wait because of their owner's ended content."),
+	FIELD("over_quota_owners", field_list, over_quota_owners.at, "Some of those owners.",
+	      FIELD_ITEMS(over_quota_owners.n, struct slice, field_slice)),
+	COUNT("backlog", backlog, "The number of CIDs that wait for a write or a deletion."),
+	COUNT("failing", failing, "The number of those whose last attempt has failed."),
+	COUNT("sent_bytes", sent_bytes,
+	      "The bytes that the writing server has sent since its start."),
+	FIELD("searching", field_flag, is_searching, "True while the backlog is not fully known.",
+	      .flags = FIELD_ALWAYS),
+	FIELD("error", field_text, error, "The latest error, while something fails."),
+	FIELD("backup_error", field_text, backup_error,
+	      "Why the last backup of the store has failed."),
+	FIELD("backlog_since", field_int, backlog_since, "Since when the oldest CID waits.",
+	      .flags = FIELD_PRIVATE),
+	FIELD("backup_at", field_int, backup_at, "The time of the last backup of the store.",
+	      .flags = FIELD_PRIVATE),
+	FIELD("checked_at", field_int, checked_at, "The end of the last background check.",
+	      .flags = FIELD_PRIVATE),
+	FIELD("check_scope", field_int, check_scope, "Where the running check continues.",
+	      .flags = FIELD_PRIVATE, .max = 4095),
+	FIELD("url_hash", field_int, url_hash, "A hash of the URL that was last used.",
+	      .flags = FIELD_PRIVATE, .max = UINT32_MAX),
+	FIELD("started_at", field_int, started_at, "When that URL was first used.",
+	      .flags = FIELD_PRIVATE),
+	FIELD("listed_stamp", field_int, listed_stamp,
+	      "The stamp under which every CID there has got a document.", .flags = FIELD_PRIVATE,
+	      .max = UINT32_MAX),
+	{ NULL },
+};
+#undef RECORD
+
+#define RECORD struct offsite_order
+const struct field offsite_order_fields[] = {
+	FIELD("action", field_enum, action, "`scan`, `sync`, `check` or `remove`.",
+	      .flags = FIELD_REQUIRED, .name_of = action_name),
+	FIELD("at", field_int, at, "When it was given, which tells it from a repetition."),
+	{ NULL },
+};
+#undef RECORD
+
+#define RECORD struct origin_status
+const struct field origin_status_fields[] = {
+	FIELD("status", field_text, text, "The outcome, for people."),
+	FIELD("at", field_int, at, "Its time."),
+	{ NULL },
+};
+#undef RECORD

@@ -1,0 +1,89 @@
+/* offsite_record.h -- what the store knows about the off-site copy, and about fetches from gateways.  Pure. */
+#pragma once
+
+#include "model/pin.h"
+#include "model/ulid.h"
+#include "json/field_table.h"
+
+enum offsite_files {
+	FILES_NONE,
+	FILES_PARTIAL, /* a write or a deletion has begun */
+	FILES_WHOLE,
+	FILES_DAMAGED, /* they were whole */
+};
+
+enum offsite_state { /* of a pin */
+		     OFFSITE_WAITING,
+		     OFFSITE_WRITTEN,
+		     OFFSITE_DAMAGED,
+		     OFFSITE_DENIED,
+		     OFFSITE_LEFT_OUT,
+		     OFFSITE_OTHER_ZONE,
+		     OFFSITE_OVER_QUOTA,
+		     OFFSITE_STATES,
+};
+
+/* The stored names, which /v1 shows too; NULL after the last. */
+const char *offsite_files_name(unsigned value);
+const char *offsite_state_name(unsigned value);
+const char *offsite_mode_name(unsigned value);
+
+struct offsite_pin {
+	struct ulid id;
+	struct slice owner;
+	enum offsite_state state;
+	uint32_t indexed; /* a fingerprint of its entry in the index; 0: it has none */
+	int64_t ended_at;
+};
+
+struct offsite_record { /* of a CID; all zero if there is none */
+	uint32_t stamp;
+	enum offsite_files files;
+	enum pin_mode mode;
+	uint64_t bytes;
+	struct offsite_pin *pins; /* sorted by id */
+	size_t n_pins;
+};
+
+/* The pin of that id, or NULL. */
+struct offsite_pin *offsite_record_pin(const struct offsite_record *record, const struct ulid *id);
+
+/* Restores the order of its pins. */
+void offsite_record_sort(struct offsite_record *record);
+
+/* Whether the index has a pin of this owner. */
+bool offsite_record_serves(const struct offsite_record *record, struct slice owner);
+
+#define OFFSITE_OWNERS_SHOWN 10
+
+struct offsite_totals {
+	int64_t cids, bytes, ended_bytes;
+	int64_t pins[OFFSITE_STATES]; /* that have not ended */
+};
+
+struct offsite_status {
+	struct offsite_totals totals;
+	struct slice_list over_quota_owners;
+	int64_t backlog, backlog_since, failing, sent_bytes;
+	bool is_searching;
+	const char *error, *backup_error;
+	int64_t backup_at, checked_at;
+
+	int64_t started_at;
+	uint32_t url_hash, listed_stamp, check_scope;
+};
+
+enum offsite_action { ORDER_SCAN, ORDER_SYNC, ORDER_CHECK, ORDER_REMOVE };
+
+struct offsite_order {
+	enum offsite_action action;
+	int64_t at;
+};
+
+struct origin_status {
+	const char *text;
+	int64_t at;
+};
+
+extern const struct field offsite_record_fields[], offsite_status_fields[], offsite_order_fields[],
+	origin_status_fields[];
