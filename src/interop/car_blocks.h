@@ -10,6 +10,11 @@ struct car_block {
 	struct slice data;
 };
 
+struct block_sink { /* where a source sends blocks; a failure ends the transfer */
+	bool (*put)(void *ctx, const struct car_block *block, struct err *err);
+	void *ctx;
+};
+
 struct car_blocks { /* zeroed at first */
 	struct buf in;
 	size_t at; /* of the first byte that was not taken */

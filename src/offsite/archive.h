@@ -1,0 +1,61 @@
+/*
+ * archive.h -- the files of one store in the off-site copy.
+ *
+ *	STORE/content/CID/   CAR files that name the root, and their manifest
+ *	STORE/index/CID/     PIN.json for each pin
+ *	STORE/store/NAME/    a backup of the embedded store (sealed_store.h)
+ */
+#pragma once
+
+#include "interop/car_blocks.h"
+#include "offsite/parts.h"
+
+struct archive {
+	struct objects *objects; /* NULL: there is no off-site copy */
+	const char *store_id;
+};
+
+#define ARCHIVE_CONTENT "content"
+#define ARCHIVE_INDEX   "index"
+#define ARCHIVE_STORE   "store"
+
+/* One of those folders, or with `cid` the folder of that CID in it. */
+struct folder archive_folder(struct archive a, const char *kind, const struct cid *cid,
+			     struct arena *mem);
+
+/* Whether an entry of a listing is the folder of a CID.  Pure. */
+bool archive_entry_cid(const struct object_entry *entry, struct cid *out);
+
+/* Sends the blocks of a CID.  ERR_CORRUPT if its files are missing or damaged, and ERR_INVALID if they lack the mode.
+ * A damaged part is reported after the blocks of all other parts were sent (rule R20). */
+bool archive_read(struct archive a, const struct cid *cid, enum pin_mode mode,
+		  struct block_sink sink, struct err *err) MUST_CHECK;
+
+struct archive_survey {
+	struct manifest manifest; /* it has no parts if it is missing or malformed */
+	struct object_page good;  /* the files, sorted; a damaged one has size 0 */
+	const char *problem;      /* NULL: the content is whole */
+};
+
+/* Compares a CID's files with its manifest, and reads each part with the probability `share`. */
+bool archive_survey(struct archive a, const struct cid *cid, double share, struct arena *mem,
+		    struct archive_survey *out, struct err *err) MUST_CHECK;
+
+/* Writes the entry of a pin. */
+bool archive_put_entry(struct archive a, const struct index_entry *entry,
+		       struct err *err) MUST_CHECK;
+/* Deletes it. */
+bool archive_delete_entry(struct archive a, const struct cid *cid, const struct ulid *id,
+			  struct err *err) MUST_CHECK;
+
+struct index_entries {
+	struct index_entry *at;
+	size_t n, n_malformed;
+};
+
+/* The entries of a CID. */
+bool archive_read_entries(struct archive a, const struct cid *cid, struct arena *mem,
+			  struct index_entries *out, struct err *err) MUST_CHECK;
+
+/* Deletes a CID's manifest, its parts and its entries, in that order. */
+bool archive_delete(struct archive a, const struct cid *cid, struct err *err) MUST_CHECK;
