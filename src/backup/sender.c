@@ -19,7 +19,7 @@
 
 struct backup_sender {
 	struct arena *mem;
-	const char *store_dir, *path;
+	const char *path;
 	struct tar_entry *files;
 	size_t n, next;
 	int fd;        /* of files[next - 1] while it is being sent, else -1 */
@@ -28,18 +28,23 @@ struct backup_sender {
 	struct buf sums;
 };
 
-static const char *checkpoint_path(const char *dir, struct arena *mem)
+static const char *checkpoint_path(const char *dir, enum backup_use use, struct arena *mem)
 {
-	return arena_printf(mem, "%s/outgoing", dir);
+	return arena_printf(mem, "%s/outgoing%s", dir, use == BACKUP_FOR_OFFSITE ? "-offsite" : "");
+}
+
+static void remove_checkpoint(const char *path, struct arena *mem)
+{
+	dir_remove_flat(path);
+	dir_remove_flat(arena_printf(mem, "%s.tmp", path)); /* RocksDB builds it under this name */
 }
 
 void backup_sender_clean(const char *dir)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const char *path = checkpoint_path(dir, mem);
 
-	dir_remove_flat(path);
-	dir_remove_flat(arena_printf(mem, "%s.tmp", path)); /* RocksDB builds it under this name */
+	for (enum backup_use use = 0; use < BACKUP_USES; use++)
+		remove_checkpoint(checkpoint_path(dir, use, mem), mem);
 }
 
 static bool cannot_read(const struct backup_sender *s, struct err *err)
@@ -72,16 +77,18 @@ static bool list_files(struct backup_sender *s, struct err *err)
 	return ok;
 }
 
-bool backup_sender_new(struct store *store, const char *dir, struct backup_sender **out,
-		       struct err *err)
+bool backup_sender_new(struct store *store, const char *dir, enum backup_use use,
+		       struct backup_sender **out, struct err *err)
 {
 	struct arena *mem = arena_new();
 	CLEANUP(backup_sender_free)
 	struct backup_sender *s = arena_new_of(mem, struct backup_sender);
 
-	*s = (struct backup_sender){ mem, arena_printf(mem, "%s", dir), checkpoint_path(dir, mem),
-				     .fd = -1, .hash = EVP_MD_CTX_new() };
-	backup_sender_clean(dir);
+	*s = (struct backup_sender){ .mem = mem,
+				     .path = checkpoint_path(dir, use, mem),
+				     .fd = -1,
+				     .hash = EVP_MD_CTX_new() };
+	remove_checkpoint(s->path, mem);
 	if (!store_backup(store, s->path, err) || !list_files(s, err))
 		return false;
 	*out = TAKE(s);
@@ -94,7 +101,7 @@ void backup_sender_free(struct backup_sender *s)
 		return;
 	if (s->fd >= 0)
 		close(s->fd);
-	backup_sender_clean(s->store_dir);
+	remove_checkpoint(s->path, s->mem);
 	EVP_MD_CTX_free(s->hash);
 	buf_free(&s->sums);
 	arena_free(s->mem);

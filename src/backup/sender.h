@@ -13,9 +13,11 @@
 
 struct backup_sender;
 
-/* `dir` is the store's directory.  One sender at a time. */
-bool backup_sender_new(struct store *store, const char *dir, struct backup_sender **out,
-		       struct err *err) MUST_CHECK;
+enum backup_use { BACKUP_FOR_CLIENT, BACKUP_FOR_OFFSITE, BACKUP_USES };
+
+/* `dir` is the store's directory.  One sender at a time for each use. */
+bool backup_sender_new(struct store *store, const char *dir, enum backup_use use,
+		       struct backup_sender **out, struct err *err) MUST_CHECK;
 void backup_sender_free(struct backup_sender *sender); /* NULL is fine */
 DEFINE_CLEANUP(struct backup_sender, backup_sender_free)
 
@@ -26,7 +28,7 @@ uint64_t backup_sender_size(const struct backup_sender *sender);
 bool backup_sender_next(struct backup_sender *sender, struct buf *out, bool *done,
 			struct err *err) MUST_CHECK;
 
-/* Removes the checkpoint that a crash may have left in the store's directory. */
+/* Removes the checkpoints that a crash may have left in the store's directory. */
 void backup_sender_clean(const char *dir);
 
 /* Records a completed backup.  A failure is only logged, because the backup is good. */

@@ -162,7 +162,7 @@ static bool read_store(struct transfer *t, struct err *err)
 	CLEANUP(buf_free) struct buf part = { 0 };
 	bool done = false;
 
-	if (!backup_sender_new(t->offline.store, t->source, &sender, err))
+	if (!backup_sender_new(t->offline.store, t->source, BACKUP_FOR_CLIENT, &sender, err))
 		return false;
 	t->total = backup_sender_size(sender);
 	for (; !done; part.len = 0)

@@ -112,7 +112,7 @@ bool v1_stream_backup(struct call *c, struct err *err)
 		return reply_error(c, API_CONFLICT,
 				   "Another backup is being sent. Retry when it has finished.");
 	s->c = c;
-	if (!backup_sender_new(o->store, o->store_dir, &s->sender, err)) {
+	if (!backup_sender_new(o->store, o->store_dir, BACKUP_FOR_CLIENT, &s->sender, err)) {
 		atomic_store(&c->api->sending_backup, false);
 		return false;
 	}
