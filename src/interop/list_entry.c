@@ -110,6 +110,26 @@ static bool is_used(enum list_use use, const char *field)
 	return use == LIST_PIN_ADD || strcmp(field, use == LIST_PIN_RM ? "key" : "reason") == 0;
 }
 
+static bool admit(struct list_reader *r, struct cid_ref ref, json_t *fields)
+{
+	const size_t n_roots = r->roots.n;
+
+	if (!r->handler.takes_roots) {
+		if (ref.path.len > 0)
+			list_refuse(r, CID_REF_HAS_PATH "%s",
+				    r->use == LIST_PIN_ADD ? " To pin its root instead, use "
+							     "`pinfold pin add - --roots`."
+							   : "");
+		return ref.path.len == 0;
+	}
+	(void)map_ensure(&r->roots, ref.cid, 1);
+	if (r->roots.n == n_roots)
+		list_note(r, "Skipped entries whose root was listed before");
+	else if (ref.path.len > 0 && json_object_del(fields, "name") == 0)
+		list_note(r, "Ignored the names of paths, because their roots are pinned");
+	return r->roots.n > n_roots;
+}
+
 static void emit(struct list_reader *r, struct slice target, json_t *fields)
 {
 	const char *mode = json_string_value(json_object_get(fields, "mode")), *name;
@@ -127,10 +147,8 @@ static void emit(struct list_reader *r, struct slice target, json_t *fields)
 			    r->use == LIST_PIN_RM ? "pin ID or CID" : "CID");
 		return;
 	}
-	if (ref.path.len > 0) {
-		list_refuse(r, CID_REF_HAS_PATH);
+	if (!admit(r, ref, fields))
 		return;
-	}
 	json_object_foreach_safe(fields, next, name, value) if (!is_used(r->use, name)) dropped =
 		json_object_del(fields, name) == 0;
 	if (dropped)

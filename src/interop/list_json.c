@@ -57,7 +57,8 @@ static void drop_state(struct list_reader *r, json_t *fields)
 					     "pinned_copies", "revision",       "missing_copies",
 					     "kept",          "had_content",    "entry",
 					     "kept_by",       "left_out",       "lost",
-					     "url",           "other_roots",    "unfinished" };
+					     "url",           "other_roots",    "unfinished",
+					     "offsite",       "origin_status" };
 
 	for (size_t i = 0; i < ARRAY_LEN(state); i++)
 		json_object_del(fields, state[i]);

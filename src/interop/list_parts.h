@@ -8,6 +8,7 @@
 
 #include <csv.h>
 
+#include "base/map.h"
 #include "base/text_input.h"
 #include "interop/list_reader.h"
 #include "json/json_split.h"
@@ -61,6 +62,7 @@ struct list_reader {
 	struct list_table table;
 	struct list_note notes[LIST_NOTES_MAX];
 	size_t n_notes;
+	struct map roots; /* that were given, with `takes_roots` */
 };
 
 /* ---- list_entry.c ---- */

@@ -1,4 +1,4 @@
-/* list_providers.c -- the JSON listings of Pinata, Storacha, web3.storage and NFT.Storage. */
+/* list_providers.c -- the JSON listings of Pinata, Lighthouse, Storacha, web3.storage and NFT.Storage. */
 #include <stdlib.h>
 
 #include "interop/list_parts.h"
@@ -30,9 +30,9 @@ static json_t *cid_in(const json_t *object)
 bool list_provider_is_pin(const json_t *object)
 {
 	static const char *const marks[] = {
-		"ipfs_pin_hash", "IpfsHash",   "root",          "keyvalues", "number_of_files",
-		"mime_type",     "created_at", "date_unpinned", "dagSize",   "deals",
-		"pins",          "pin",        "ipfs_hash"
+		"ipfs_pin_hash", "IpfsHash",   "root",          "keyvalues",      "number_of_files",
+		"mime_type",     "created_at", "date_unpinned", "dagSize",        "deals",
+		"pins",          "pin",        "ipfs_hash",     "fileSizeInBytes"
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(marks); i++)
@@ -52,10 +52,10 @@ json_t *list_page(json_t *value, bool *foreign, bool *more)
 	page = FIRST_OF(value, "results", "pins");
 	*foreign = !page;
 	if (!page)
-		page = FIRST_OF(value, "rows", "files", "value", "data");
+		page = FIRST_OF(value, "rows", "files", "fileList", "value", "data");
 	*more = FIRST_OF(value, "next") ||
 		json_string_length(FIRST_OF(value, "next_page_token", "cursor")) > 0 ||
-		json_integer_value(json_object_get(value, "count")) >
+		json_integer_value(FIRST_OF(value, "count", "totalFiles")) >
 			(json_int_t)json_array_size(page);
 	return json_is_array(page) || cid_in(page) ? page : NULL;
 }
@@ -127,7 +127,7 @@ void list_provider_pin(struct list_reader *r, const json_t *object)
 	/* Pinata's older API keeps the name and pairs in `metadata`, and NFT.Storage in `pin`. */
 	const json_t *inner = FIRST_OF(object, "pin", "metadata");
 	json_t *pairs = pairs_in(object, inner), *fields;
-	struct slice name = json_slice(FIRST_OF(object, "name"));
+	struct slice name = json_slice(FIRST_OF(object, "name", "fileName"));
 
 	if ((json_string_length(FIRST_OF(object, "date_unpinned", "deleted")) > 0 ||
 	     list_is_unpinned_status(json_slice(FIRST_OF(object, "status", "state"))) ||

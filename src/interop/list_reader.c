@@ -26,6 +26,7 @@ void list_reader_free(struct list_reader *reader)
 	if (reader->table.open)
 		csv_free(&reader->table.parser);
 	buf_free(&reader->text);
+	map_free(&reader->roots);
 	arena_free(reader->mem);
 	arena_free(reader->kept);
 	xfree(reader);
@@ -154,10 +155,9 @@ static bool read_line(struct list_reader *r, struct slice line, struct err *err)
 /* A whole listing is often one line, which may then be long. */
 static bool starts_listing(struct slice line)
 {
-	static const char *const keys[] = {
-		"Keys",  "count", "results", "pins",   "rows", "data",
-		"files", "ok",    "value",   "cursor", "size", "before"
-	};
+	static const char *const keys[] = { "Keys", "count",  "results",  "pins",      "rows",
+					    "data", "files",  "ok",       "value",     "cursor",
+					    "size", "before", "fileList", "totalFiles" };
 	struct slice key;
 
 	if (!slice_eq_str(text_trim(slice_cut(&line, '"')), "{"))
@@ -183,8 +183,14 @@ static enum step step_array(struct list_reader *r, struct slice *rest)
 	return STEP_READ;
 }
 
-/* An object over several lines.  Only a brace alone on its line starts one, so that a damaged line
- * of NDJSON does not swallow the following ones. */
+/* Whether an object goes on in the next line.  A damaged line of NDJSON must not swallow the following ones. */
+static bool opens_object(struct slice line)
+{
+	line = text_trim(line);
+	return slice_eq_str(line, "{") ||
+	       (starts_listing(line) && strchr("[{,", line.ptr[line.len - 1]));
+}
+
 static enum step step_object(struct list_reader *r, struct slice *rest, bool end)
 {
 	struct slice object = *rest;
@@ -214,7 +220,7 @@ static enum step step(struct list_reader *r, struct slice *rest, bool end, struc
 		return step_array(r, rest);
 	if (line.len == rest->len && !end)
 		return STEP_NEEDS_MORE;
-	if (!r->table.open && slice_eq_str(text_trim(line), "{"))
+	if (!r->table.open && opens_object(line))
 		return step_object(r, rest, end);
 	if (line.len > LIST_LINE_MAX && !starts_listing(line))
 		return STEP_NEEDS_MORE; /* refused by check_rest() */

@@ -95,6 +95,8 @@ enum exit_code cmd_pin_add(struct invocation *in)
 	code = check_add(in);
 	if (!code && !strcmp(in->args[0], "-"))
 		return pin_add_stdin(in);
+	if (!code && is_given(in, "roots"))
+		return usage_error(in, "--roots applies to a list on stdin; use it with -");
 	if (!code)
 		code = client_open(in, &client);
 	if (code)

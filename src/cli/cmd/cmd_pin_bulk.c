@@ -389,7 +389,11 @@ static enum exit_code stream(struct invocation *in, enum list_use use, const jso
 	if (use == LIST_PIN_ADD && owner_is_new(&b.client, b.client.owner))
 		fprintf(stderr, "Owner %s is new, and its first pin creates it.\n",
 			text_cleaned(b.client.owner, in->mem));
-	b.reader = list_reader_new(use, &(struct list_handler){ &b, on_entry, on_refused });
+	b.reader = list_reader_new(use,
+				   &(struct list_handler){ .ctx = &b,
+							   .entry = on_entry,
+							   .refused = on_refused,
+							   .takes_roots = is_given(in, "roots") });
 	if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode))
 		b.total_bytes = (uint64_t)st.st_size;
 	if (isatty(STDIN_FILENO))

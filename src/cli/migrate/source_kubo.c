@@ -26,16 +26,19 @@ static bool next_result(struct source *s, struct kubo_done *done, struct err *er
 		       done->text);
 }
 
-static bool identify(struct source *s, struct arena *mem, struct err *err)
+/* A hosted node may allow only its list of pins. */
+static bool identify(struct source *s, bool is_needed, struct arena *mem, struct err *err)
 {
 	struct multiaddr addr;
 	struct kubo_done done;
 	struct err ignored;
 	uint64_t id;
 
-	if (!kubo_start(s->kubo, &(struct kubo_op){ .kind = KUBO_ID }, &id, err) ||
-	    !next_result(s, &done, err))
+	if (!kubo_start(s->kubo, &(struct kubo_op){ .kind = KUBO_ID }, &id, err))
 		return false;
+	if (!next_result(s, &done, err))
+		return err->code != ERR_UNAVAILABLE &&
+		       (!is_needed || err_wrap(err, "--take needs the node's id"));
 	s->id = peer_binary_of(slice_str(done.who.peer_id), mem);
 	s->origins.at = arena_new_array(mem, struct slice, PIN_ORIGINS_MAX);
 	for (unsigned i = 0; i < done.who.n_addrs && s->origins.n < PIN_ORIGINS_MAX; i++)
@@ -163,7 +166,7 @@ enum exit_code source_kubo(struct migration *m, const char *from)
 		return usage_error(m->in, "--token-file %s: %s", token_file, err.text);
 	clock_init_system(&s.clock);
 	ok = temp_file_open(&pins, &err) && kubo_curl_new(&s.clock, &s.kubo, &err) &&
-	     kubo_add_node(s.kubo, &node, &number, &err) && identify(&s, mem, &err) &&
+	     kubo_add_node(s.kubo, &node, &number, &err) && identify(&s, m->take, mem, &err) &&
 	     download(&s, KUBO_RECURSIVE, pins, &err) && download(&s, KUBO_DIRECT, pins, &err) &&
 	     temp_file_rewind(pins, &err);
 	kubo_free(s.kubo);
@@ -171,13 +174,19 @@ enum exit_code source_kubo(struct migration *m, const char *from)
 		err_wrap(&err, "Cannot list the pins of %s", config_kubo_shown(from, mem));
 		return failed(&err);
 	}
-	s.is_ours = migration_node(m, s.id) != NULL;
-	if (!s.is_ours && m->mode != MIGRATION_VERIFY)
+	s.is_ours = s.id.len > 0 && migration_node(m, s.id) != NULL;
+	if (s.id.len == 0)
+		fputs("warning: The source does not tell its id or addresses, so its content will "
+		      "be fetched from the network or from origins.gateways.\n",
+		      stderr);
+	else if (!s.is_ours && m->mode != MIGRATION_VERIFY)
 		fputs("warning: The source is not a node of this server, so its content will be "
 		      "fetched. "
 		      "To keep it in place, run `pinfold peer add` first.\n",
 		      stderr);
-	m->source = slice_str(arena_printf(mem, "kubo %.*s", SLICE_FMT(peer_text_of(s.id, mem))));
+	m->source = s.id.len > 0 ? peer_text_of(s.id, mem)
+				 : slice_str(config_kubo_shown(node.url, mem));
+	m->source = slice_str(arena_printf(mem, "kubo %.*s", SLICE_FMT(m->source)));
 	code = add_mfs(m, &s, &node);
 	return code ? code
 		    : migration_add_file(m, fileno(pins), SLICE_LIT(""), "pin/ls", prepare, &s);
