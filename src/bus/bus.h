@@ -45,6 +45,10 @@ enum confirm_check {
 	CONFIRM_DOUBT, /* no reply: a fetch of this CID keeps stalling, so read the copy again */
 };
 
+/* The token of a server's news.  With CONFIRM_BLOCK it can deliver that block, and with CONFIRM_PIN it has delivered
+ * blocks of that CID.  Earlier releases ignore it. */
+#define CONFIRM_UNASKED 1
+
 struct bus_confirm {
 	uint64_t token; /* random, chosen for one removal and echoed in the reply */
 	uint32_t sender;

@@ -622,6 +622,7 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 	if (step == TASK_FETCHING) {
 		limits_advance(node, t, done->progress);
 		partial_fetched(t, done);
+		t->renewed |= t->fetch.has_delivery && done->outcome == KUBO_STALLED;
 	}
 	give_back(node, t);
 	if (broke_off(node, t, done) || t->renewed || blocked_by_listing(node, done)) {

@@ -172,9 +172,11 @@ static void note_present(struct confirmation *c, uint32_t sender)
 
 static void take_reply(struct node *node, const struct bus_msg *msg)
 {
-	const struct task *task = journal_find(&node->journal, msg->cid);
+	struct task *task = journal_find(&node->journal, msg->cid);
 	struct confirmation *c = task ? task->confirmation : NULL;
 
+	if (task && msg->confirm.token == CONFIRM_UNASKED && msg->confirm.check == CONFIRM_PIN)
+		node_see_delivery(node, task, false);
 	if (sources_take_reply(node, msg) || !c || c->token != msg->confirm.token)
 		return;
 	if (msg->confirm.kind == CONFIRM_PRESENT)

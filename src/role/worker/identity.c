@@ -32,6 +32,7 @@ void node_deinit(struct node *node)
 	free_addresses(node);
 	space_clear_leftovers(node);
 	sources_free(node->sources);
+	map_free(&node->vouched);
 	protect_reset(node);
 	xfree(node->scrub.orders);
 	read_queue_clear(&node->scrub.queue);

@@ -14,6 +14,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/map.h"
 #include "role/worker/direct_pins.h"
 #include "role/worker/faults.h"
 #include "role/worker/hash_trust.h"
@@ -167,6 +168,8 @@ struct node {
 	int64_t drop_pause_us;         /* added to that; it grows while drops are refused */
 	const char *drop_refusal;      /* why the last one was; static text, or NULL */
 	struct source_search *sources; /* NULL: none is running */
+	struct map
+		vouched; /* mono, by multihash: until when a server counts as a source of the block */
 
 	/* space */
 	bool disk_full;
@@ -382,6 +385,9 @@ bool node_is_held_up(const struct node *node);
 int64_t node_begin_due(const struct node *node);
 /* Gives turns while there is room. */
 bool node_carry(struct node *node, struct err *err) MUST_CHECK;
+
+/* Blocks of the task's CID have been imported, or it `is_pinned` by now.  A waiting fetch starts again. */
+void node_see_delivery(struct node *node, struct task *task, bool is_pinned);
 
 /* ---- origins.c ------------------------------------------------------------------- */
 

@@ -1,6 +1,7 @@
 /* queue.c -- assignments come in, tasks wait for their turn and get it. */
 #include "base/alloc.h"
 #include "base/log.h"
+#include "model/lost_found.h"
 #include "role/worker/node.h"
 
 #define HELD_UP_PATIENCES 10 /* so long nothing may have had a turn until a slot is lent */
@@ -108,6 +109,32 @@ static void take_requests(struct node *node, struct task *t, const struct bus_ms
 		node_dial_origins(node, t);
 	} else if (!t->op) {
 		node_queue(node, t);
+	}
+}
+
+/* A fetch starts with a walk of what the node has, so it is not restarted more often than that is worth. */
+static bool has_waited_long(const struct node *node, const struct task *t)
+{
+	const int64_t last_us = t->fetch.seen_at > t->started_at ? t->fetch.seen_at : t->started_at;
+
+	return node_mono_us(node) - last_us >= 4 * (last_us - t->started_at);
+}
+
+/* Kubo's pin/add does not notice the blocks that dag/import stores while it waits for them. */
+void node_see_delivery(struct node *node, struct task *t, bool is_pinned)
+{
+	if (!t->copy.desired || (!is_pinned && owner_is_lost_found(t->owner)))
+		return;
+	if (!t->op && copy_backs_off(&t->copy)) {
+		t->copy.next_at = 0;
+		node_queue(node, t);
+	}
+	if (!t->op || t->step != TASK_FETCHING)
+		return;
+	t->fetch.has_delivery = true;
+	if (is_pinned || has_waited_long(node, t)) {
+		t->renewed = true;
+		kubo_cancel(node->worker->options.kubo, t->op);
 	}
 }
 

@@ -4,9 +4,14 @@
  * Kubo does not fetch a block that it has, so it cannot tell whether anybody else has it.  The worker
  * gets the numbers of the other peers with its next report, and asks one after the other about all the
  * blocks that have no source yet.  A lost message can only keep a corrupt block for longer.
+ *
+ * A server that has read a good copy of the block from outside the nodes says so unasked.
  */
 #include "base/alloc.h"
 #include "role/worker/node.h"
+
+#define VOUCHED_MAX 10000
+#define VOUCHED_US  US_PER_DAY /* a run of repo/verify takes hours on a large node */
 
 struct source_search {
 	struct cid *blocks; /* that have no source yet */
@@ -63,10 +68,37 @@ void sources_set_peers(struct source_search *s, const uint32_t *peers, size_t n)
 	s->knows_peers = true;
 }
 
+static bool is_vouched(const struct node *node, const struct cid *block)
+{
+	const int64_t *until = map_get(&node->vouched, cid_multihash(block));
+
+	return until && node_mono_us(node) < *until;
+}
+
+static void note_vouched(struct node *node, struct slice cid)
+{
+	struct cid block;
+	bool is_new;
+
+	if (!cid_decode(cid, &block, &(struct err){ 0 }))
+		return;
+	is_new = !is_vouched(node, &block);
+	if (node->vouched.n >= VOUCHED_MAX)
+		map_remove(&node->vouched, map_first(&node->vouched));
+	*(int64_t *)map_ensure(&node->vouched, cid_multihash(&block), sizeof(int64_t)) =
+		node_mono_us(node) + VOUCHED_US;
+	if (is_new)
+		repair_reconsider(node);
+}
+
 bool sources_take_reply(struct node *node, const struct bus_msg *msg)
 {
 	struct source_search *s = node->sources;
 
+	if (msg->confirm.token == CONFIRM_UNASKED && msg->confirm.check == CONFIRM_BLOCK) {
+		note_vouched(node, msg->cid);
+		return true;
+	}
 	if (!s || s->token != msg->confirm.token)
 		return false;
 	if (msg->confirm.sender == s->asked && s->unanswered > 0) {
@@ -104,6 +136,9 @@ bool sources_step(struct node *node, int64_t *due_us, struct err *err)
 
 	if (!s || !s->knows_peers)
 		return true;
+	for (size_t i = s->n_blocks; i-- > 0;)
+		if (is_vouched(node, &s->blocks[i]))
+			s->blocks[i] = s->blocks[--s->n_blocks];
 	if (s->n_blocks == 0 || s->unanswered == 0 || node_mono_us(node) >= s->give_up_at) {
 		if (s->n_blocks == 0 || s->n_peers == 0) {
 			node->sources = NULL;

@@ -54,6 +54,7 @@ struct task_fetch {             /* its running or last pin/add: see limits.h */
 	bool has_filled_disk;   /* perhaps before its first report */
 	bool is_stopped;        /* by a limit */
 	bool was_interrupted;   /* it was cancelled for another reason, while it received blocks */
+	bool has_delivery; /* a server has imported blocks meanwhile, so a stall is no failure */
 };
 
 struct task_root {    /* the root block of a copy whose order is not carried out yet: see widen.c */

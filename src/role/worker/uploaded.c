@@ -73,9 +73,14 @@ static void take_due(struct node *node, struct uploaded_list *due, int64_t *due_
 
 	pthread_mutex_lock(&node->worker->lock);
 	for (struct uploaded *u = LIST_FIRST(&node->uploaded); u; u = next) {
+		struct task *task = journal_find(&node->journal, cid_slice(&u->cid));
+
 		next = LIST_NEXT(u, link);
-		if (journal_find(&node->journal, cid_slice(&u->cid)))
+		if (task && u->pinned) {
+			node_see_delivery(node, task, true);
+			*due_us = now;
 			u->pinned = false;
+		}
 		if (u->loan)
 			continue;
 		if (u->due_at == 0) {
