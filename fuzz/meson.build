@@ -34,6 +34,7 @@ fuzz_targets = {
   'audit_body': service,
   'account_text': service,
   'backup_stream': backup,
+  'offsite': offsite,
   'holds': service,
   'removal': service,
   'follow': service,

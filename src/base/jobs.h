@@ -24,6 +24,7 @@
 #define JOB_DROP                 "deletion of corrupt blocks"
 #define JOB_UNPIN                "unpin"
 #define JOB_RELAY                "relay of a copy"
+#define JOB_OFFSITE              "off-site copy"
 #define JOB_INVOICE              "invoice"
 #define JOB_CLOSING              "monthly invoice"
 #define JOB_USAGE                "daily usage"

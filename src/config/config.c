@@ -18,6 +18,7 @@
 #include "config/option_value.h"
 #include "model/duration.h"
 #include "model/pin.h"
+#include "model/s3_address.h"
 
 struct load { /* one config_load() */
 	const struct config_input *in;
@@ -569,6 +570,15 @@ static void note_default_poll(struct load *l)
 		l->out->origins[find_row("planner.poll") - option_rows].source == FROM_DEFAULT;
 }
 
+static void check_bucket(struct load *l, const struct config *c)
+{
+	struct s3_address address;
+	struct err why;
+
+	if (!s3_address_parse(c->offsite.url, l->mem, &address, &why))
+		problem(l, "offsite.url: %s", why.text);
+}
+
 /* What no row can say alone. */
 static void check_together(struct load *l)
 {
@@ -595,6 +605,8 @@ static void check_together(struct load *l)
 	if (!pin_replicas_ok(c->owner.rf_min, c->owner.rf_max))
 		problem(l, "owner.replicas_min must not be more than owner.replicas_max; both must "
 			   "be at least 1, or -1");
+	if (*c->offsite.url && strncmp(c->offsite.url, "file:", 5) != 0)
+		check_bucket(l, c);
 	if (!*c->data)
 		problem(l, "data: must name a directory");
 }

@@ -215,7 +215,12 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 	} worker;
 	struct {
 		struct texts allow; /* networks of tenants' origins, beside the public ones */
+		struct texts gateways, tokens;
 	} origins;
+	struct {
+		const char *url, *access_key, *secret_key, *region, *backup_key, *zone;
+		uint64_t rate;
+	} offsite;
 	struct config_auth auth;
 	struct {
 		int level; /* enum audit_level */

@@ -46,7 +46,7 @@ static const char *const usual[] = {
 	"gateway.domain", "gateway.public_url", "gateway.default", "owner.replicas_min", "owner.replicas_max",
 	"owner.quota_pins", "owner.quota_bytes", "peer.grace", "worker.max_fetches", "worker.gc_percent",
 	"scrub.rate", "origins.allow", "auth.secrets_file", "auth.trusted_proxies", "audit.retention",
-	"webhooks.allow", "mail.url",
+	"webhooks.allow", "mail.url", "offsite.url",
 };
 /* clang-format on */
 

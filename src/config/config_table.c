@@ -11,6 +11,7 @@
 #include "auth/password.h"
 #include "cql/feature.h"
 #include "kubo/import_profile.h"
+#include "model/origin_url.h"
 #include "model/pin.h"
 #include "store/scylla/store_scylla.h"
 
@@ -52,6 +53,33 @@ static bool check_optional_base_url(const char *text, const char **what)
 
 	*what = "a URL without a query or credentials, such as https://gateway.example.org";
 	return good;
+}
+
+static bool check_gateway_url(const char *text, const char **what)
+{
+	*what = "a URL without a query or credentials, such as https://gateway.example.org";
+	return origin_url_check(slice_str(text), &(struct err){ 0 });
+}
+
+static bool check_gateway_token(const char *text, const char **what)
+{
+	const size_t host = strcspn(text, "=/:");
+
+	*what = "HOST=TOKEN or HOST=HEADER:VALUE, where HOST has no scheme or port";
+	return host > 0 && text[host] == '=' && !strpbrk(text, "\r\n");
+}
+
+static bool check_offsite_url(const char *text, const char **what)
+{
+	*what = "file:///DIRECTORY or https://HOST/BUCKET, without credentials";
+	return !*text || slice_starts_with(slice_str(text), "file:///") ||
+	       origin_url_check(slice_str(text), &(struct err){ 0 });
+}
+
+static bool check_one_word(const char *text, const char **what)
+{
+	*what = "one word of printable ASCII characters";
+	return !*text || owner_valid(slice_str(text));
 }
 
 static bool check_optional_domain(const char *text, const char **what)
@@ -683,6 +711,30 @@ const struct option_row option_rows[] = {
 	ROW("origins.allow", LIST, origins.allow, "", .check = check_network,
 	    .help = "Private networks, such as 10.0.0.0/8, that may be contacted when users name "
 		    "them as a pin's origin. Other private addresses are refused."),
+	ROW("origins.gateways", LIST, origins.gateways, "", .check = check_gateway_url,
+	    .help = "HTTP gateways that are asked for any content that no node has."),
+	ROW("origins.tokens", LIST, origins.tokens, "", .check = check_gateway_token,
+	    .secret = true,
+	    .help = "Credentials for origins.gateways: HOST=TOKEN for a bearer token, or "
+		    "HOST=HEADER:VALUE."),
+
+	ROW("offsite.url", TEXT, offsite.url, "", .check = check_offsite_url,
+	    .help = "Where the off-site copy is kept: file:///DIRECTORY, or "
+		    "https://HOST/BUCKET[/PREFIX] for S3. Empty: off."),
+	ROW("offsite.access_key", TEXT, offsite.access_key, "", .check = check_one_word,
+	    .help = "Access key id for the bucket."),
+	ROW("offsite.secret_key", TEXT, offsite.secret_key, "", .secret = true,
+	    .help = "Secret key for the bucket."),
+	ROW("offsite.region", TEXT, offsite.region, "", .check = check_one_word,
+	    .help = "Region of the bucket. If empty, that in a host s3.REGION.DOMAIN, or "
+		    "us-east-1."),
+	ROW("offsite.backup_key", TEXT, offsite.backup_key, "", .secret = true,
+	    .help = "Passphrase that encrypts off-site backups of the embedded store. Without it "
+		    "none is sent."),
+	ROW("offsite.zone", TEXT, offsite.zone, "",
+	    .help = "A pin that names zones is written only if this one is among them."),
+	ROW("offsite.rate", SIZE, offsite.rate, "20MiB", "0", .unlimited = "0",
+	    .help = "Average bytes a second that are written; 0 means no limit."),
 
 	ROW("auth.server", TEXT, auth.server, "", .check = check_protected_url,
 	    .help = "URL of a `pinfold auth` on the same store that authenticates and authorises "

@@ -1,7 +1,7 @@
 /*
  * lost_found.h -- the built-in owner of Kubo pins that no record explains (rule R17).
  *
- * A request of this owner is an *entry*.  It keeps copies that were found, and is never fetched.
+ * A request of this owner is an *entry*.  It keeps copies that were found, and is never fetched from the network.
  */
 #pragma once
 
@@ -19,4 +19,13 @@ static inline bool owner_is_lost_found(struct slice owner)
 static inline bool request_is_entry(const struct request *r)
 {
 	return r->create && owner_is_lost_found(r->create->owner);
+}
+
+#define ENTRY_TAG_OFFSITE "offsite" /* it was found in the off-site copy */
+
+/* Whether the request only keeps the copies that exist.  An entry from the off-site copy is placed like a pin. */
+static inline bool request_only_keeps(const struct request *r)
+{
+	return request_is_entry(r) &&
+	       !slice_list_has(r->revision->tags, SLICE_LIT(ENTRY_TAG_OFFSITE));
 }

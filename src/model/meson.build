@@ -34,6 +34,7 @@ model = declare_dependency(
     'request.c',
     'revision.c',
   'root_block.c',
+    's3_address.c',
     'time_text.c',
     'ulid.c',
     'unfinished.c',

@@ -112,6 +112,12 @@ static inline bool request_is_kept(const struct request *r)
 	return r->life == REQUEST_REPLACED && r->retention == RETENTION_KEPT;
 }
 
+/* Whether no record has ended the wish for its content. */
+static inline bool request_is_open(const struct request *r)
+{
+	return r->life != REQUEST_ENDED && r->retention != RETENTION_RELEASED;
+}
+
 /* Whether it has a row among its owner's pins.  That of a kept request is not listed. */
 static inline bool request_has_row(const struct request *r)
 {

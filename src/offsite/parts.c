@@ -26,8 +26,8 @@ static void *send_part(void *writer)
 	part.name = arena_printf(w->mem, "%06zu-%.16s%s", w->parts.len / sizeof(part) + 1,
 				 part.sha256, w->suffix);
 	buf_add(&w->parts, &part, sizeof(part));
-	w->skipped = part_is_listed(&part, &w->present) ? part.size : 0;
-	if (w->skipped == 0 &&
+	w->is_skipping = part_is_listed(&part, &w->present);
+	if (!w->is_skipping &&
 	    !objects_put(w->folder.objects, folder_key(w->folder, part.name, w->mem), bytes,
 			 &digest, &why))
 		w->failure = why;

@@ -26,7 +26,7 @@ struct part_writer { /* a thread sends one part while the caller fills the next 
 	const char *suffix;
 	struct object_page present; /* sorted; parts among them are not sent again */
 	struct buf next;            /* the caller appends to it */
-	_Atomic uint64_t skipped;   /* bytes of the last part if it was present, else 0 */
+	atomic_bool is_skipping;    /* the last part was present */
 
 	/* Private, and zeroed at first. */
 	struct arena *mem;

@@ -4,6 +4,7 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 
+#include "backup/sender.h"
 #include "base/alloc.h"
 #include "offsite/s3_request.h"
 

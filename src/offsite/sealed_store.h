@@ -6,10 +6,11 @@
  */
 #pragma once
 
-#include "backup/sender.h"
 #include "offsite/archive.h"
 
 #define SEALED_DAYS 7 /* the last backup of so many days is kept */
+
+struct backup_sender;
 
 struct sealed_backup {
 	const char *name; /* SERIAL-TIME; the serial number keeps the order if the clock is wrong */

@@ -57,7 +57,7 @@ static struct demand demand_of(const struct request *r)
 		.wished = r->create->allocations,
 		.rf_min = rf_max != REPLICAS_EVERYWHERE && rf_min > rf_max ? rf_max : rf_min,
 		.rf_max = rf_max,
-		.keeps_only = request_is_entry(r),
+		.keeps_only = request_only_keeps(r),
 	};
 }
 

@@ -83,6 +83,7 @@ static const struct field pin_fields[] = {
 	FIELD("id", field_ulid, id, "The id of the pin.", .flags = FIELD_REQUIRED),
 	FIELD("owner", field_slice, owner, "Its owner."),
 	FIELD("state", field_enum, state, "What `pin get` shows.", .name_of = offsite_state_name),
+	FIELD("mode", field_enum, mode, "Its mode.", .name_of = offsite_mode_name),
 	FIELD("indexed", field_int, indexed, "A fingerprint of its entry in the index.",
 	      .max = UINT32_MAX),
 	FIELD("ended_at", field_int, ended_at, "When the record of its end was first seen."),

@@ -32,6 +32,7 @@ struct offsite_pin {
 	struct ulid id;
 	struct slice owner;
 	enum offsite_state state;
+	enum pin_mode mode;
 	uint32_t indexed; /* a fingerprint of its entry in the index; 0: it has none */
 	int64_t ended_at;
 };

@@ -76,9 +76,7 @@ static struct allowance allowance_of_copies(const struct cid_view *view)
 
 static bool wants_dag(const struct request *r)
 {
-	if (r->life == REQUEST_ENDED || r->retention == RETENTION_RELEASED)
-		return false;
-	return r->create->mode == PIN_RECURSIVE;
+	return request_is_open(r) && r->create->mode == PIN_RECURSIVE;
 }
 
 bool allowance_read(struct store *store, uint64_t default_quota, struct slice cid, uint64_t needed,

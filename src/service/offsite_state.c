@@ -123,3 +123,12 @@ bool offsite_owner_set(const struct documents *docs, struct slice owner, bool on
 	return on ? documents_delete(docs, opt_out_name(owner), &(bool){ false }, err)
 		  : documents_put(docs, opt_out_name(owner), body, 0, err);
 }
+
+/* Earlier releases did not record the release of replaced content, but they removed its copies. */
+bool offsite_request_is_open(const struct request *r, const struct cid_view *view)
+{
+	for (size_t i = 0; i < view->n_copies; i++)
+		if (view->copies[i].desired)
+			return request_is_open(r);
+	return request_has_row(r);
+}

@@ -47,3 +47,6 @@ bool offsite_owner_is_on(const struct documents *docs, struct slice owner, bool 
 			 struct err *err) MUST_CHECK;
 bool offsite_owner_set(const struct documents *docs, struct slice owner, bool on,
 		       struct err *err) MUST_CHECK;
+
+/* Whether a request still keeps the files of its CID.  Pure. */
+bool offsite_request_is_open(const struct request *r, const struct cid_view *view);
