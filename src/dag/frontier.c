@@ -5,8 +5,17 @@
 #include <sys/queue.h>
 
 #include "base/alloc.h"
+#include "base/arena.h"
 #include "base/map.h"
 #include "dag/block_links.h"
+
+#define ANCESTORS_DEPTH 32 /* above a block; the first FRONTIER_MAX are remembered */
+
+struct ancestor {
+	struct ancestor *parent;
+	bool is_taken;
+	struct cid cid;
+};
 
 struct key {
 	uint8_t bytes[SHA256_DIGEST_LENGTH];
@@ -14,6 +23,7 @@ struct key {
 
 struct wanted {
 	LIST_ENTRY(wanted) link; /* unless it was skipped */
+	struct ancestor *parent;
 	bool is_skipped;
 	struct cid cid;
 };
@@ -24,6 +34,9 @@ struct frontier {
 	struct map wanted, accepted; /* by struct key */
 	LIST_HEAD(, wanted) order;
 	struct wanted *previous; /* the last link that the current block has added */
+	struct ancestor current; /* that block; its CID is empty before the root */
+	struct arena *ancestors;
+	size_t n_ancestors;
 };
 
 static struct key key_of(const struct frontier *f, const struct cid *cid)
@@ -35,6 +48,14 @@ static struct key key_of(const struct frontier *f, const struct cid *cid)
 	memcpy(mempcpy(input, &f->salt, sizeof(f->salt)), v1.bytes, v1.len);
 	SHA256(input, sizeof(f->salt) + v1.len, key.bytes);
 	return key;
+}
+
+static struct ancestor *remember_current(struct frontier *f)
+{
+	if (f->current.cid.len == 0 || f->n_ancestors == FRONTIER_MAX)
+		return NULL;
+	f->n_ancestors++;
+	return memcpy(arena_new_of(f->ancestors, struct ancestor), &f->current, sizeof(f->current));
 }
 
 static void add_link(void *frontier, const struct cid *cid)
@@ -50,6 +71,7 @@ static void add_link(void *frontier, const struct cid *cid)
 		return;
 	added = map_ensure(&f->wanted, MAP_KEY(key), sizeof(*added));
 	added->cid = *cid;
+	added->parent = f->previous ? f->previous->parent : remember_current(f);
 	if (f->previous)
 		LIST_INSERT_AFTER(f->previous, added, link);
 	else
@@ -61,7 +83,7 @@ struct frontier *frontier_new(const struct cid *root, bool only_root, uint64_t s
 {
 	struct frontier *f = xmalloc(sizeof(*f));
 
-	*f = (struct frontier){ .salt = salt, .only_root = only_root };
+	*f = (struct frontier){ .salt = salt, .only_root = only_root, .ancestors = arena_new() };
 	add_link(f, root);
 	return f;
 }
@@ -72,6 +94,7 @@ void frontier_free(struct frontier *f)
 		return;
 	map_free(&f->wanted);
 	map_free(&f->accepted);
+	arena_free(f->ancestors);
 	xfree(f);
 }
 
@@ -114,12 +137,28 @@ void frontier_skip(struct frontier *f, const struct cid *cid)
 	unlist(find(f, cid));
 }
 
+bool frontier_take_ancestor(struct frontier *f, const struct cid *cid, struct cid *out)
+{
+	const struct wanted *block = find(f, cid);
+	struct ancestor *above = block ? block->parent : NULL, *highest = NULL;
+
+	for (int depth = 0; above && depth < ANCESTORS_DEPTH; depth++, above = above->parent)
+		if (!above->is_taken)
+			highest = above;
+	if (!highest)
+		return false;
+	highest->is_taken = true;
+	*out = highest->cid;
+	return true;
+}
+
 bool frontier_accept(struct frontier *f, const struct cid *cid, struct slice block, struct err *err)
 {
 	struct wanted *wanted = find(f, cid);
 	char text[CID_TEXT_MAX];
 
 	unlist(wanted);
+	f->current = (struct ancestor){ .parent = wanted->parent, .cid = wanted->cid };
 	if (f->accepted.n >= FRONTIER_MAX)
 		map_remove(&f->accepted, map_first(&f->accepted));
 	(void)map_ensure(&f->accepted, map_key(wanted), 1);

@@ -31,6 +31,9 @@ bool frontier_next(const struct frontier *f, struct cid *out);
 /* Leaves a block out of frontier_next().  It stays wanted. */
 void frontier_skip(struct frontier *f, const struct cid *cid);
 
+/* The highest block above a wanted one that no earlier call has returned.  False if there is none. */
+bool frontier_take_ancestor(struct frontier *f, const struct cid *cid, struct cid *out);
+
 /* Accepts a wanted block, which the caller has verified.  ERR_INVALID if it is malformed, and ERR_TOO_MUCH above
  * FRONTIER_MAX.  The frontier is useless after a failure. */
 bool frontier_accept(struct frontier *f, const struct cid *cid, struct slice block,
