@@ -1,0 +1,61 @@
+/* plan.h -- what the off-site copy needs for one CID.  Pure. */
+#pragma once
+
+#include "model/request.h"
+#include "offsite/manifest.h"
+#include "records/offsite_record.h"
+
+/* The metadata of an entry of lost+found that stands for a pin of the index. */
+#define META_FORMER_ID    "former_id"
+#define META_FORMER_OWNER "former_owner"
+
+struct offsite_request {
+	const struct request *request;
+	bool is_open;           /* false: a record has ended it */
+	int64_t copied_at;      /* when a node that has its content last reported; 0: none has it */
+	enum offsite_state bar; /* why it is not to be written; OFFSITE_WAITING: no reason */
+};
+
+struct offsite_view {
+	struct cid cid;
+	struct offsite_record record;
+	struct offsite_request *requests;
+	size_t n_requests;
+	int64_t now_us, keep_us;
+	bool trusts_clock, may_delete; /* rule R13 */
+};
+
+struct offsite_plan {
+	struct offsite_record
+		record; /* with the present states; `indexed` changes only with the index */
+	bool changes_record;
+	bool is_wanted;     /* by a request */
+	struct slice owner; /* whose turn the work takes */
+
+	bool writes;
+	enum pin_mode mode;
+	int64_t waits_since;
+
+	struct index_entry *entries; /* to write */
+	size_t n_entries;
+	struct offsite_pin *
+		orphans; /* that neither a request nor an end explains; a zero id stands for files without a pin */
+	size_t n_orphans;
+	struct ulid *expired; /* pins whose entries go, and that `record` no longer has */
+	size_t n_expired;
+	bool deletes; /* all files */
+};
+
+/* The result points into `view` and `mem`. */
+struct offsite_plan offsite_plan(const struct offsite_view *view, struct arena *mem);
+
+/* Whether there is anything to do. */
+bool offsite_plan_has_work(const struct offsite_plan *plan);
+
+/* The value of `indexed` for an entry; never 0. */
+uint32_t index_fingerprint(const struct index_entry *entry);
+
+/* `record` with the index as it really is. */
+struct offsite_record offsite_with_index(struct offsite_record record,
+					 const struct index_entry *entries, size_t n,
+					 struct arena *mem);

@@ -1,0 +1,183 @@
+#include "role/offsite/plan.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "base/rand.h"
+#include "role/offsite/tally.h"
+
+#define NOW  1000
+#define KEEP 100
+
+struct scene {
+	struct fact create, revision;
+	struct request request;
+	struct offsite_request described;
+	struct offsite_pin pin;
+	struct offsite_view view;
+	struct arena *mem;
+};
+
+/* One recursive pin that a node has.  With files, the record has the pin too. */
+static void set_up(struct scene *s, enum offsite_files files, struct arena *mem)
+{
+	*s = (struct scene){ .create = { .owner = SLICE_LIT("ada"), .mode = PIN_RECURSIVE },
+			     .mem = mem };
+	memset(&s->create.request_id, 1, sizeof(s->create.request_id));
+	s->request = (struct request){ .life = REQUEST_LIVE,
+				       .create = &s->create,
+				       .revision = &s->revision };
+	s->described =
+		(struct offsite_request){ .request = &s->request, .is_open = true, .copied_at = 1 };
+	s->pin = (struct offsite_pin){ .id = s->create.request_id,
+				       .owner = s->create.owner,
+				       .mode = PIN_RECURSIVE,
+				       .state = OFFSITE_WRITTEN,
+				       .indexed = index_fingerprint(&(struct index_entry){ 0 }) };
+	s->view = (struct offsite_view){ .record = { .files = files,
+						     .mode = PIN_RECURSIVE,
+						     .bytes = 7,
+						     .pins = &s->pin,
+						     .n_pins = files != FILES_NONE },
+					 .requests = &s->described,
+					 .n_requests = 1,
+					 .now_us = NOW,
+					 .keep_us = KEEP,
+					 .trusts_clock = true,
+					 .may_delete = true };
+}
+
+static struct offsite_plan plan_of(const struct scene *s)
+{
+	return offsite_plan(&s->view, s->mem);
+}
+
+static void the_files_and_the_bar_decide_about_a_write(void **state UNUSED)
+{
+	static const struct {
+		enum offsite_files files;
+		enum offsite_state bar, shown;
+		bool writes;
+	} cases[] = {
+		{ .files = FILES_NONE, .writes = true },
+		{ .files = FILES_PARTIAL, .writes = true },
+		{ .files = FILES_NONE, .bar = OFFSITE_OTHER_ZONE, .shown = OFFSITE_OTHER_ZONE },
+		{ .files = FILES_PARTIAL, .bar = OFFSITE_OVER_QUOTA, .shown = OFFSITE_OVER_QUOTA },
+		{ .files = FILES_WHOLE, .bar = OFFSITE_LEFT_OUT, .shown = OFFSITE_WRITTEN },
+		{ .files = FILES_WHOLE, .bar = OFFSITE_DENIED, .shown = OFFSITE_DENIED },
+		{ .files = FILES_DAMAGED,
+		  .bar = OFFSITE_OVER_QUOTA,
+		  .shown = OFFSITE_DAMAGED,
+		  .writes = true },
+		{ .files = FILES_DAMAGED, .bar = OFFSITE_LEFT_OUT, .shown = OFFSITE_DAMAGED },
+		{ .files = FILES_DAMAGED, .bar = OFFSITE_DENIED, .shown = OFFSITE_DENIED },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct scene s;
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		set_up(&s, cases[i].files, mem);
+		s.described.bar = cases[i].bar;
+		assert_int_equal(plan_of(&s).writes, cases[i].writes);
+		assert_int_equal(plan_of(&s).record.pins[0].state, cases[i].shown);
+	}
+}
+
+static void a_root_block_does_not_cover_a_recursive_pin(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct scene s;
+
+	set_up(&s, FILES_WHOLE, mem);
+	s.view.record.mode = PIN_DIRECT;
+	assert_true(plan_of(&s).writes);
+	s.create.mode = PIN_DIRECT;
+	assert_false(plan_of(&s).writes);
+}
+
+static void files_go_only_after_a_recorded_end_and_the_period(void **state UNUSED)
+{
+	static const int64_t ends[] = { 0, NOW - KEEP + 1, NOW - KEEP, NOW + KEEP };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct scene s;
+
+	for (unsigned bits = 0; bits < 64; bits++) {
+		bool is_wanted;
+
+		set_up(&s, bits & 1 ? FILES_WHOLE : FILES_DAMAGED, mem);
+		s.view.n_requests = bits >> 1 & 1;
+		s.described.is_open = bits >> 2 & 1;
+		s.view.may_delete = bits >> 3 & 1;
+		s.pin.ended_at = ends[bits >> 4];
+		is_wanted = s.view.n_requests > 0 && s.described.is_open;
+		assert_int_equal(plan_of(&s).deletes,
+				 !is_wanted && s.view.may_delete && s.pin.ended_at == NOW - KEEP);
+		assert_int_equal(plan_of(&s).n_orphans,
+				 s.view.n_requests == 0 && s.pin.ended_at == 0);
+	}
+}
+
+static void a_clock_in_doubt_starts_no_period(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct scene s;
+
+	set_up(&s, FILES_WHOLE, mem);
+	s.described.is_open = false;
+	assert_int_equal(plan_of(&s).entries[0].ended_at, NOW);
+	s.view.trusts_clock = false;
+	assert_int_equal(plan_of(&s).record.pins[0].ended_at, 0);
+}
+
+static void a_plan_that_was_carried_out_leaves_nothing_to_index_or_count(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct offsite_tally tally = { 0 };
+	struct rand_seeded seeded;
+	struct scene s;
+
+	rand_init_seeded(&seeded, 1);
+	set_up(&s, FILES_WHOLE, mem);
+	tally_add(&tally, &s.view.record, 1);
+	for (int i = 0; i < 2000; i++) {
+		const uint64_t random = rand_u64(&seeded.base);
+		struct offsite_plan plan;
+
+		memset(&s.create.request_id, 1 + (int)(random & 3), sizeof(s.create.request_id));
+		s.create.owner = slice_str(random & 1 ? "ada" : "bob");
+		s.revision.name = slice_str(random & 4 ? "old" : "new");
+		s.described.is_open = random & 8;
+		s.described.bar = random & 16 ? OFFSITE_WAITING : OFFSITE_LEFT_OUT;
+		s.view.now_us += KEEP / 10;
+		plan = plan_of(&s);
+		for (size_t e = 0; e < plan.n_entries; e++)
+			offsite_record_pin(&plan.record, &plan.entries[e].id)->indexed =
+				index_fingerprint(&plan.entries[e]);
+		tally_add(&tally, &s.view.record, -1);
+		tally_add(&tally, &plan.record, 1);
+		s.view.record = plan.record;
+		assert_false(plan_of(&s).changes_record);
+		assert_int_equal(plan_of(&s).n_entries, 0);
+	}
+	tally_add(&tally, &s.view.record, -1);
+	assert_int_equal(tally.owners.n, 0);
+	assert_memory_equal(&tally.totals, &(struct offsite_totals){ 0 }, sizeof(tally.totals));
+	map_free(&tally.owners);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(the_files_and_the_bar_decide_about_a_write),
+		cmocka_unit_test(a_root_block_does_not_cover_a_recursive_pin),
+		cmocka_unit_test(files_go_only_after_a_recorded_end_and_the_period),
+		cmocka_unit_test(a_clock_in_doubt_starts_no_period),
+		cmocka_unit_test(a_plan_that_was_carried_out_leaves_nothing_to_index_or_count),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,49 @@
+#include "role/offsite/tally.h"
+
+static void add_to_owner(struct offsite_tally *tally, struct slice name, struct owner_tally change)
+{
+	struct owner_tally *owner = map_ensure(&tally->owners, name, sizeof(*owner));
+
+	owner->ended_bytes += change.ended_bytes;
+	owner->pins_over_quota += change.pins_over_quota;
+	if (owner->ended_bytes == 0 && owner->pins_over_quota == 0)
+		map_remove(&tally->owners, owner);
+}
+
+/* A pin of an owner who was left out has not put the content there. */
+static void add_ended(struct offsite_tally *tally, const struct offsite_record *record,
+		      int64_t bytes)
+{
+	struct map seen = { 0 };
+
+	tally->totals.ended_bytes += bytes;
+	for (size_t i = 0; i < record->n_pins; i++)
+		if (record->pins[i].indexed || record->pins[i].state == OFFSITE_WAITING)
+			(void)map_ensure(&seen, record->pins[i].owner, 1);
+	for (const void *owner = map_first(&seen); owner; owner = map_next(owner))
+		add_to_owner(tally, map_key(owner), (struct owner_tally){ .ended_bytes = bytes });
+	map_free(&seen);
+}
+
+void tally_add(struct offsite_tally *tally, const struct offsite_record *record, int sign)
+{
+	const int64_t bytes = sign * (int64_t)record->bytes;
+	bool has_ended = true;
+
+	tally->totals.cids += record->files == FILES_WHOLE ? sign : 0;
+	tally->totals.bytes += bytes;
+	for (size_t i = 0; i < record->n_pins; i++) {
+		const struct offsite_pin *pin = &record->pins[i];
+
+		if (pin->ended_at != 0)
+			continue;
+		/* A direct pin must not keep a large DAG out of its owner's count. */
+		has_ended &= pin->mode < record->mode;
+		tally->totals.pins[pin->state] += sign;
+		if (pin->state == OFFSITE_OVER_QUOTA)
+			add_to_owner(tally, pin->owner,
+				     (struct owner_tally){ .pins_over_quota = sign });
+	}
+	if (has_ended)
+		add_ended(tally, record, bytes);
+}
