@@ -1,0 +1,129 @@
+/* inspect.c -- reads all that the plan of a CID depends on. */
+#include "role/offsite/internal.h"
+#include "service/deny.h"
+#include "service/owners.h"
+#include "service/recovery.h"
+
+uint32_t keeper_stamp(uint32_t place, uint64_t epoch)
+{
+	const uint64_t both[] = { place, epoch };
+
+	return slice_hash(MAP_KEY(both)) | 1U << 31;
+}
+
+static bool read_owner_bar(struct keeper *k, struct slice owner, struct arena *mem,
+			   enum offsite_state *out, struct err *err)
+{
+	const struct owner_bounds defaults = { .max_bytes = k->options.default_quota };
+	const struct owner_row key = { .owner = owner };
+	const struct owner_tally *tally;
+	int64_t ended_bytes;
+	const void *row;
+	uint64_t quota;
+	bool is_on;
+
+	if (!offsite_owner_is_on(&k->options.docs, owner, &is_on, err))
+		return false;
+	*out = is_on ? OFFSITE_WAITING : OFFSITE_LEFT_OUT;
+	pthread_mutex_lock(&k->lock);
+	tally = map_get(&k->tally.owners, owner);
+	ended_bytes = tally ? tally->ended_bytes : 0;
+	pthread_mutex_unlock(&k->lock);
+	if (!is_on || ended_bytes <= 0)
+		return true;
+	if (!store_row(k->options.docs.store, TABLE_OWNERS, &key, mem, &row, err))
+		return false;
+	quota = owner_bounds_of(&defaults, row ? row : &key).max_bytes;
+	if (quota > 0 && (uint64_t)ended_bytes > quota)
+		*out = OFFSITE_OVER_QUOTA;
+	return true;
+}
+
+static struct offsite_request describe(const struct request *r, const struct cid_view *view)
+{
+	struct offsite_request out = { .request = r, .is_open = offsite_request_is_open(r, view) };
+
+	for (size_t i = 0; i < view->n_copies; i++) {
+		const struct copy *copy = &view->copies[i];
+
+		if (request_use(r, copy).serves)
+			out.copied_at =
+				copy->observed_at > 0 ? copy->observed_at : r->create->created_at;
+	}
+	return out;
+}
+
+/* The owner's settings are not read for a pin that is written, or that has no content yet. */
+static bool depends_on_owner(const struct offsite_record *record, const struct offsite_request *r)
+{
+	const struct offsite_pin *pin = offsite_record_pin(record, &r->request->create->request_id);
+
+	if (record->files == FILES_NONE)
+		return r->copied_at > 0;
+	if (!pin || !pin->indexed)
+		return true;
+	return record->files != FILES_WHOLE || record->mode < r->request->create->mode;
+}
+
+static bool read_requests(struct keeper *k, struct inspection *seen, struct arena *mem,
+			  struct err *err)
+{
+	enum offsite_state owner_bar = OFFSITE_WAITING;
+	struct offsite_view *v = &seen->view;
+	struct slice owner = { 0 };
+	const struct deny *denied;
+	struct request *requests;
+
+	if (!deny_find(k->options.docs.store, &v->cid, mem, &denied, err))
+		return false;
+	v->n_requests = requests_fold(seen->stored.facts, seen->stored.n_facts, mem, &requests);
+	v->requests = arena_new_array(mem, struct offsite_request, v->n_requests);
+	for (size_t i = 0; i < v->n_requests; i++) {
+		struct offsite_request *r = &v->requests[i];
+
+		*r = describe(&requests[i], &seen->stored);
+		if (denied)
+			r->bar = OFFSITE_DENIED;
+		else if (!zone_allowed(requests[i].revision->zones, slice_str(k->options.zone)))
+			r->bar = OFFSITE_OTHER_ZONE;
+		if (!r->is_open || r->bar != OFFSITE_WAITING || !depends_on_owner(&v->record, r))
+			continue;
+		if (!slice_eq(owner, requests[i].create->owner) &&
+		    !read_owner_bar(k, requests[i].create->owner, mem, &owner_bar, err))
+			return false;
+		owner = requests[i].create->owner;
+		r->bar = owner_bar;
+	}
+	return true;
+}
+
+bool keeper_inspect(struct keeper *k, const struct cid *cid, struct arena *mem,
+		    struct inspection *out, struct err *err)
+{
+	const struct documents *docs = &k->options.docs;
+	struct offsite_view *v = &out->view;
+	struct holds holds;
+	bool is_listed;
+
+	*out = (struct inspection){
+		.view = { .cid = *cid, .now_us = keeper_wall_us(k), .keep_us = k->options.keep_us }
+	};
+	if (!recovery_read(docs, mem, &holds, err) ||
+	    !offsite_record_read(docs, cid, mem, &v->record, err))
+		return false;
+	if (!store_view(docs->store, cid_slice(cid), mem, &out->stored, err) ||
+	    !read_requests(k, out, mem, err))
+		return false;
+	v->trusts_clock = !holds_need_clock_confirmed(&holds, v->now_us);
+	v->may_delete = holds_reason(&holds, WORK_RETENTION, v->now_us) == NOT_HELD;
+	out->plan = offsite_plan(v, mem);
+	pthread_mutex_lock(&k->lock);
+	out->stamp = keeper_stamp(k->place, holds.epoch);
+	is_listed = k->status.listed_stamp == out->stamp;
+	pthread_mutex_unlock(&k->lock);
+	if (v->record.files != FILES_NONE || v->record.n_pins > 0)
+		out->needs_survey = v->record.stamp != out->stamp;
+	else
+		out->needs_survey = !is_listed && out->plan.changes_record;
+	return true;
+}

@@ -1,0 +1,131 @@
+/* internal.h -- the state of a keeper, and what its files share; private to this folder. */
+#pragma once
+
+#include "base/work_queue.h"
+#include "offsite/archive.h"
+#include "role/offsite/keeper.h"
+#include "role/offsite/plan.h"
+#include "role/offsite/tally.h"
+#include "service/offsite_state.h"
+
+#define FAILURES_OF_OUTAGE 8 /* visits in a row */
+
+enum job_flag {
+	JOB_HAS_ORDER = 1 << 0,
+	JOB_IS_AWAITED = 1 << 1, /* by a sync */
+};
+
+enum sync_phase { SYNC_NONE, SYNC_ASKED, SYNC_SCANNING, SYNC_WRITING, SYNC_BACKING_UP, SYNC_DONE };
+
+struct record_cursor {  /* zeroed at first */
+	uint32_t scope; /* at least OFFSITE_SCOPES at the end */
+	char after[CID_TEXT_MAX];
+};
+
+enum scan_phase { SCAN_RESTING, SCAN_FILES, SCAN_PINS, SCAN_RECORDS };
+
+struct scan { /* of the scanning thread; times are monotonic */
+	enum scan_phase phase;
+	uint32_t stamp;
+	struct object_cursor files;
+	struct buf pins;
+	struct record_cursor records, check;
+	int64_t started_us, due_us, probe_due_us, check_due_us, backup_due_us;
+	int64_t backup_day; /* since 1970 */
+};
+
+struct lead { /* of the leading thread; times are monotonic */
+	char holder[33];
+	struct lease_watch watch;
+	int64_t renew_us, lapses_us;
+	int64_t sync_order_at;
+	struct buf published;
+};
+
+struct keeper {
+	struct keeper_options options;
+	struct archive archive;
+	atomic_bool is_idle; /* it does not have the lease */
+	struct lead lead;
+	struct scan scan;
+
+	pthread_mutex_t lock; /* of what follows; it is never held during a call */
+	bool is_counted;      /* the tally agrees with the records */
+	uint32_t place;       /* a hash of the URL and the marker, as last seen */
+	struct offsite_status
+		status; /* only the members that are not derived when it is published */
+	struct offsite_tally tally;
+	struct err place_error, work_error, backup_error;
+	struct map hints;
+	struct work_queue queue; /* the time of a job is since when it waits */
+	unsigned n_working, failures_in_row;
+	bool wants_scan;
+	enum sync_phase sync;
+	int64_t budget_spent_until; /* mono */
+};
+
+static inline int64_t keeper_mono_us(const struct keeper *k)
+{
+	return clock_mono_us(k->options.docs.clock);
+}
+
+static inline int64_t keeper_wall_us(const struct keeper *k)
+{
+	return clock_wall_us(k->options.docs.clock);
+}
+
+/* ---- keeper.c ---- */
+
+/* Queues a CID if it needs a visit.  A CID that cannot be read is queued too, so that its visit reports that. */
+void keeper_consider(struct keeper *k, struct slice cid);
+
+/* Waits until the budget allows so many bytes. */
+bool keeper_pace(struct keeper *k, uint64_t bytes, struct err *err) MUST_CHECK;
+
+/* Reports the outcome of work that has no CID, and keeps its error in *last. */
+void keeper_report(struct keeper *k, const char *subject, bool ok, const struct err *why,
+		   struct err *last);
+
+/* ---- inspect.c ---- */
+
+struct inspection {
+	struct cid_view stored;
+	struct offsite_view view;
+	struct offsite_plan plan;
+	uint32_t stamp;
+	bool needs_survey; /* the record may not describe these files */
+};
+
+/* The stamp of records that describe this place since this restore; never 0. */
+uint32_t keeper_stamp(uint32_t place, uint64_t epoch);
+
+/* Reads a CID from the store, and plans it. */
+bool keeper_inspect(struct keeper *k, const struct cid *cid, struct arena *mem,
+		    struct inspection *out, struct err *err) MUST_CHECK;
+
+/* ---- visit.c, export.c and orphans.c ---- */
+
+/* Does all that a CID needs. */
+bool keeper_visit(struct keeper *k, const struct cid *cid, bool has_order,
+		  struct err *err) MUST_CHECK;
+
+/* Writes the content that the plan asks for, except the parts that are `present`.  Also after a failure, *bytes is
+ * about what is there. */
+bool keeper_export(struct keeper *k, const struct inspection *seen, struct object_page present,
+		   uint64_t *bytes, struct err *err) MUST_CHECK;
+
+/* Gives each orphan of the plan an entry of lost+found, unless the record of its removal is found. */
+bool keeper_explain_orphans(struct keeper *k, const struct inspection *seen,
+			    struct err *err) MUST_CHECK;
+
+/* ---- scan.c, upkeep.c ---- */
+
+/* The next records, by CID, which the caller releases. */
+bool keeper_next_records(struct keeper *k, struct record_cursor *cursor, size_t limit, json_t **out,
+			 struct err *err) MUST_CHECK;
+
+/* Sends a backup of the store if one is due. */
+void keeper_back_up(struct keeper *k);
+
+/* Checks the files of one CID if that is due. */
+bool keeper_check(struct keeper *k, struct err *err) MUST_CHECK;

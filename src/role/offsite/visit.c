@@ -1,0 +1,223 @@
+/*
+ * visit.c -- carries out the plan of one CID.
+ *
+ * The record announces each write and each deletion before it begins, so a crash leaves no file that nothing knows.
+ */
+#include "base/log.h"
+#include "role/offsite/internal.h"
+
+struct visit {
+	struct keeper *keeper;
+	const struct cid *cid;
+	char text[CID_TEXT_MAX];
+	struct arena *mem;
+	struct inspection seen;
+	uint32_t stamp;             /* when the visit began */
+	struct object_page present; /* the parts that need not be written */
+};
+
+static bool inspect(struct visit *v, struct err *err)
+{
+	return keeper_inspect(v->keeper, v->cid, v->mem, &v->seen, err);
+}
+
+/* After an unknown outcome the tally may be wrong, so it is counted again. */
+static bool save(struct visit *v, struct offsite_record record, struct err *err)
+{
+	struct keeper *k = v->keeper;
+	const struct documents *docs = &k->options.docs;
+	const struct doc_name name = offsite_record_name(docs->store, v->cid, v->mem);
+	bool ok;
+
+	if (k->is_idle)
+		return err_set(err, ERR_CANCELED, "this server no longer writes the off-site copy");
+	record.stamp = v->stamp;
+	if (record.files == FILES_NONE && record.n_pins == 0)
+		ok = documents_delete(docs, name, &(bool){ false }, err);
+	else
+		ok = documents_put_record(docs, name, &record, 0, err);
+	pthread_mutex_lock(&k->lock);
+	if (ok) {
+		tally_add(&k->tally, &v->seen.view.record, -1);
+		tally_add(&k->tally, &record, 1);
+		v->seen.view.record = record;
+	}
+	k->is_counted &= ok || err->code != ERR_TIMEOUT;
+	pthread_mutex_unlock(&k->lock);
+	return ok;
+}
+
+static bool save_as_partial(struct visit *v, struct offsite_record record, struct err *err)
+{
+	struct store *store = v->keeper->options.docs.store;
+
+	record.files = FILES_PARTIAL;
+	return save(v, record, err) && store_sync(store, store_mark(store), err);
+}
+
+/* Entries are written after the manifest, so they show that the files were whole. */
+static enum offsite_files files_found(const struct visit *v, const struct archive_survey *found,
+				      const struct index_entries *index)
+{
+	if (!found->problem)
+		return FILES_WHOLE;
+	if (found->manifest.n_parts + index->n + index->n_malformed > 0)
+		return FILES_DAMAGED;
+	if (!v->seen.needs_survey && v->seen.view.record.files >= FILES_WHOLE)
+		return FILES_DAMAGED;
+	return found->good.n > 0 ? FILES_PARTIAL : FILES_NONE;
+}
+
+/* Replaces what the record says with what the files say. */
+static bool survey(struct visit *v, bool reads_all, struct err *err)
+{
+	const struct keeper *k = v->keeper;
+	struct offsite_record record = v->seen.view.record;
+	struct archive_survey found;
+	struct index_entries index;
+
+	reads_all |= record.files == FILES_DAMAGED;
+	if (!archive_survey(k->archive, v->cid, reads_all, v->mem, &found, err) ||
+	    !archive_read_entries(k->archive, v->cid, v->mem, &index, err))
+		return false;
+	record = offsite_with_index(record, index.at, index.n, v->mem);
+	record.files = files_found(v, &found, &index);
+	record.mode = found.manifest.n_parts > 0 ? found.manifest.mode : PIN_RECURSIVE;
+	record.bytes = manifest_bytes(&found.manifest);
+	for (size_t i = 0; found.manifest.n_parts == 0 && i < found.good.n; i++)
+		record.bytes += found.good.at[i].size;
+	if (record.files != FILES_DAMAGED || found.manifest.n_parts > 0)
+		v->present = found.good;
+	if (record.files == FILES_DAMAGED && v->seen.view.record.files != FILES_DAMAGED)
+		log_warn("the off-site copy of %s is damaged: %s", v->text, found.problem);
+	if (!save(v, record, err) || !inspect(v, err))
+		return false;
+	if (record.files >= FILES_WHOLE)
+		k->options.found(k->options.ctx, &v->seen.stored);
+	return true;
+}
+
+/* Their entries of lost+found stand for them from now on. */
+static bool end_orphans(struct visit *v, struct err *err)
+{
+	const struct offsite_plan *plan = &v->seen.plan;
+
+	if (plan->n_orphans == 0)
+		return true;
+	if (!keeper_explain_orphans(v->keeper, &v->seen, err))
+		return false;
+	for (size_t i = 0; i < plan->n_orphans; i++) {
+		struct offsite_pin *pin = offsite_record_pin(&plan->record, &plan->orphans[i].id);
+
+		if (pin && v->seen.view.trusts_clock)
+			pin->ended_at = v->seen.view.now_us;
+	}
+	return save(v, plan->record, err) && inspect(v, err);
+}
+
+static bool write_content(struct visit *v, struct err *err)
+{
+	struct offsite_record record = v->seen.plan.record;
+	uint64_t bytes = 0;
+
+	if (!v->seen.plan.writes)
+		return true;
+	if (record.files >= FILES_WHOLE ? !save(v, record, err) : !save_as_partial(v, record, err))
+		return false;
+	record = v->seen.view.record;
+	if (!keeper_export(v->keeper, &v->seen, v->present, &bytes, err)) {
+		record.bytes = bytes;
+		if (record.files == FILES_PARTIAL) /* so that it counts if the pin ends */
+			(void)save(v, record, &(struct err){ 0 });
+		return false;
+	}
+	record.files = FILES_WHOLE;
+	record.mode = v->seen.plan.mode;
+	record.bytes = bytes;
+	return save(v, record, err) && inspect(v, err);
+}
+
+static bool delete_expired(struct visit *v, struct err *err)
+{
+	const struct offsite_plan *plan = &v->seen.plan;
+
+	for (size_t i = 0; i < plan->n_expired; i++)
+		if (!archive_delete_entry(v->keeper->archive, v->cid, &plan->expired[i], err))
+			return false;
+	return true;
+}
+
+static bool write_index(struct visit *v, struct err *err)
+{
+	const struct offsite_plan *plan = &v->seen.plan;
+
+	for (size_t i = 0; i < plan->n_entries; i++) {
+		struct offsite_pin *pin = offsite_record_pin(&plan->record, &plan->entries[i].id);
+
+		if (!pin) /* it has expired at once */
+			continue;
+		if (!archive_put_entry(v->keeper->archive, &plan->entries[i], err))
+			return false;
+		pin->indexed = index_fingerprint(&plan->entries[i]);
+	}
+	return delete_expired(v, err) &&
+	       (!offsite_plan_has_work(plan) || save(v, plan->record, err));
+}
+
+static bool delete_files(struct visit *v, struct err *err)
+{
+	struct keeper *k = v->keeper;
+
+	if (!save_as_partial(v, v->seen.plan.record, err) ||
+	    !archive_delete(k->archive, v->cid, err) || !save(v, (struct offsite_record){ 0 }, err))
+		return false;
+	log_info("deleted the off-site copy of %s", v->text);
+	pthread_mutex_lock(&k->lock);
+	k->wants_scan |= k->tally.totals.pins[OFFSITE_OVER_QUOTA] > 0;
+	pthread_mutex_unlock(&k->lock);
+	keeper_hint(k, cid_slice(v->cid)); /* it may have been pinned meanwhile */
+	return true;
+}
+
+/* Before a deletion the index is read, because it knows the pins that a rollback of the store has lost. */
+static bool needs_survey(const struct inspection *seen)
+{
+	if (seen->needs_survey || seen->plan.deletes)
+		return true;
+	return seen->plan.writes && seen->view.record.files != FILES_NONE;
+}
+
+static bool carry_out(struct visit *v, enum offsite_action order, struct err *err)
+{
+	const struct inspection *seen = &v->seen;
+
+	if (!inspect(v, err))
+		return false;
+	v->stamp = seen->stamp;
+	if (order == ORDER_REMOVE && !seen->plan.is_wanted && seen->view.may_delete)
+		return delete_files(v, err);
+	if ((order == ORDER_CHECK || needs_survey(seen)) && !survey(v, order == ORDER_CHECK, err))
+		return false;
+	if (seen->plan.deletes)
+		return delete_files(v, err);
+	/* The next two steps store a record without the expired pins. */
+	if ((seen->plan.writes || seen->plan.n_orphans > 0) && !delete_expired(v, err))
+		return false;
+	return end_orphans(v, err) && write_content(v, err) && write_index(v, err);
+}
+
+bool keeper_visit(struct keeper *k, const struct cid *cid, bool has_order, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct visit v = { .keeper = k, .cid = cid, .mem = mem };
+	const struct slice key = SLICE_OF(v.text, cid_text(cid, 0, v.text));
+	struct offsite_order order = { .action = ORDER_SCAN };
+
+	if (has_order && !documents_get_record(&k->options.docs, offsite_order_name(key), mem,
+					       &order, NULL, err))
+		return false;
+	if (!carry_out(&v, order.action, err))
+		return false;
+	return order.action == ORDER_SCAN ||
+	       offsite_order_done(&k->options.docs, key, order.at, err);
+}
