@@ -1,0 +1,304 @@
+/*
+ * scan.c -- finds the work that no hint has announced.
+ *
+ * A scan goes through all CIDs of the store and then through all records.  With a new place, and after a restore, it
+ * first lists the files, and gives each unknown CID a record without a stamp.
+ */
+#include <stdio.h>
+
+#include "role/offsite/internal.h"
+#include "service/recovery.h"
+
+#define PAGE           200
+#define SCOPES_AT_ONCE 64
+#define PROBE_US       US_PER_MIN
+#define PROBE_AGAIN_US (5 * US_PER_S)
+#define REST_MIN_US    US_PER_H
+#define REST_FACTOR    4 /* it rests so many times as long as a page or a scan has taken */
+
+static void skip_empty_scopes(struct keeper *k, struct record_cursor *cursor, struct arena *mem)
+{
+	struct doc_name names[SCOPES_AT_ONCE];
+	uint64_t used = 0;
+
+	while (used == 0 && cursor->scope < OFFSITE_SCOPES) {
+		for (uint32_t i = 0; i < SCOPES_AT_ONCE; i++)
+			names[i] = offsite_scope_name(cursor->scope + i, mem);
+		used = documents_used_scopes(&k->options.docs, names, SCOPES_AT_ONCE);
+		cursor->scope += used ? (uint32_t)__builtin_ctzll(used) : SCOPES_AT_ONCE;
+	}
+}
+
+bool keeper_next_records(struct keeper *k, struct record_cursor *cursor, size_t limit, json_t **out,
+			 struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct doc_name after;
+	const char *key;
+	json_t *body;
+
+	for (*out = NULL; json_object_size(*out) == 0 && cursor->scope < OFFSITE_SCOPES;) {
+		json_decref(TAKE(*out));
+		if (!*cursor->after && !store_is_atomic(k->options.docs.store))
+			skip_empty_scopes(k, cursor, mem);
+		after = offsite_scope_name(cursor->scope, mem);
+		after.key = slice_str(cursor->after);
+		if (!documents_list(&k->options.docs, after, limit, out, err))
+			return false;
+		json_object_foreach(*out, key, body)
+		{
+			(void)snprintf(cursor->after, sizeof(cursor->after), "%s", key);
+		}
+		if (json_object_size(*out) < limit)
+			*cursor = (struct record_cursor){ .scope = cursor->scope + 1 };
+	}
+	return true;
+}
+
+/* No visit runs meanwhile. */
+static bool count_records(struct keeper *k, struct err *err)
+{
+	struct record_cursor cursor = { 0 };
+	struct offsite_tally tally = { 0 };
+	bool ok = true;
+
+	while (ok && !k->is_idle && cursor.scope < OFFSITE_SCOPES) {
+		CLEANUP(arena_free) struct arena *mem = arena_new();
+		CLEANUP(json_decref) json_t *page = NULL;
+		const char *key;
+		json_t *body;
+
+		ok = keeper_next_records(k, &cursor, PAGE, &page, err);
+		json_object_foreach(page, key, body)
+		{
+			const struct offsite_record record = offsite_record_decode(body, mem);
+
+			tally_add(&tally, &record, 1);
+		}
+	}
+	pthread_mutex_lock(&k->lock);
+	map_free(&k->tally.owners);
+	k->tally = tally;
+	k->is_counted = ok && cursor.scope >= OFFSITE_SCOPES;
+	k->scan.check = (struct record_cursor){ .scope = k->status.check_scope };
+	pthread_mutex_unlock(&k->lock);
+	if (ok)
+		k->options.wake(k->options.ctx);
+	return ok;
+}
+
+/* The caller has the lock. */
+static void begin_scan(struct keeper *k)
+{
+	struct scan *s = &k->scan;
+
+	s->phase = k->status.listed_stamp == s->stamp ? SCAN_PINS : SCAN_FILES;
+	s->started_us = s->due_us = keeper_mono_us(k);
+	s->pins.len = 0;
+	s->records = (struct record_cursor){ 0 };
+	object_cursor_close(&s->files);
+	k->status.is_searching |= k->wants_scan;
+	k->wants_scan = false;
+}
+
+static void use_place(struct keeper *k, uint32_t url_hash, uint32_t marker, uint64_t epoch)
+{
+	struct scan *s = &k->scan;
+
+	pthread_mutex_lock(&k->lock);
+	if (k->status.url_hash != url_hash) {
+		k->status.url_hash = url_hash;
+		k->status.started_at = k->status.checked_at = keeper_wall_us(k);
+		k->status.backup_at = 0;
+	}
+	k->place = url_hash ^ marker;
+	if (s->stamp != keeper_stamp(k->place, epoch)) {
+		s->stamp = keeper_stamp(k->place, epoch);
+		s->backup_day = 0;
+		k->wants_scan = true;
+		begin_scan(k);
+	}
+	pthread_mutex_unlock(&k->lock);
+}
+
+static bool probe(struct keeper *k, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const uint32_t url_hash = slice_hash(slice_str(k->options.place.url));
+	struct holds holds;
+	bool was_used, ok;
+	uint32_t marker;
+	struct err why;
+
+	if (!recovery_read(&k->options.docs, mem, &holds, err))
+		return false;
+	pthread_mutex_lock(&k->lock);
+	was_used = k->status.url_hash == url_hash;
+	pthread_mutex_unlock(&k->lock);
+	ok = objects_identify(k->archive.objects, was_used, &marker, &why);
+	if (ok)
+		use_place(k, url_hash, marker, holds.epoch);
+	keeper_report(k, "access", ok, &why, &k->place_error);
+	k->scan.probe_due_us = keeper_mono_us(k) + (ok ? PROBE_US : PROBE_AGAIN_US);
+	k->options.wake(k->options.ctx);
+	return true;
+}
+
+static bool scan_files(struct keeper *k, struct arena *mem, struct err *err)
+{
+	const struct documents *docs = &k->options.docs;
+	CLEANUP(json_decref) json_t *unknown = json_object();
+	struct object_page page = { 0 };
+	struct scan *s = &k->scan;
+	struct cid cid;
+	bool ok = objects_list(k->archive.objects,
+			       archive_folder(k->archive, ARCHIVE_CONTENT, NULL, mem).path,
+			       &s->files, mem, &page, err);
+
+	if (!ok) {
+		keeper_report(k, "access", false, err, &k->place_error);
+		s->probe_due_us = keeper_mono_us(k) + PROBE_AGAIN_US;
+		return true;
+	}
+	fields_write(&(struct field_context){ .mem = mem }, offsite_record_fields,
+		     &(struct offsite_record){ .files = FILES_PARTIAL }, unknown);
+	for (size_t i = 0; ok && i < page.n; i++)
+		if (archive_entry_cid(&page.at[i], &cid))
+			ok = documents_create(docs, offsite_record_name(docs->store, &cid, mem),
+					      unknown, 0, &(bool){ false }, err);
+	if (!ok) /* the cursor is past this page */
+		object_cursor_close(&s->files);
+	if (!s->files.is_done)
+		return ok;
+	object_cursor_close(&s->files);
+	s->phase = SCAN_PINS;
+	pthread_mutex_lock(&k->lock);
+	k->status.listed_stamp = s->stamp;
+	pthread_mutex_unlock(&k->lock);
+	return true;
+}
+
+struct cid_page {
+	struct arena *mem;
+	struct slice at[PAGE], position;
+	size_t n;
+};
+
+static bool add_cid(void *cid_page, const struct cid_view *view, struct slice position,
+		    bool read_ends UNUSED)
+{
+	struct cid_page *page = cid_page;
+
+	page->at[page->n++] = arena_copy(page->mem, view->cid);
+	page->position = arena_copy(page->mem, position);
+	return page->n < PAGE;
+}
+
+static bool scan_pins(struct keeper *k, struct arena *mem, struct err *err)
+{
+	struct cid_page page = { .mem = mem };
+	struct scan *s = &k->scan;
+
+	if (!store_scan_readable(k->options.docs.store, buf_slice(&s->pins), add_cid, &page, err))
+		return false;
+	for (size_t i = 0; i < page.n && !k->is_idle; i++)
+		keeper_consider(k, page.at[i]);
+	s->pins.len = 0;
+	buf_add_slice(&s->pins, page.position);
+	if (page.n < PAGE)
+		s->phase = SCAN_RECORDS;
+	return true;
+}
+
+static bool scan_records(struct keeper *k, struct arena *mem UNUSED, struct err *err)
+{
+	CLEANUP(json_decref) json_t *page = NULL;
+	const char *key;
+	struct cid cid;
+	json_t *body;
+
+	if (!keeper_next_records(k, &k->scan.records, PAGE, &page, err))
+		return false;
+	json_object_foreach(page, key, body)
+	{
+		if (!k->is_idle && cid_parse(slice_str(key), &cid, NULL, err))
+			keeper_consider(k, cid_slice(&cid));
+	}
+	if (k->scan.records.scope >= OFFSITE_SCOPES)
+		k->scan.phase = SCAN_RESTING;
+	return true;
+}
+
+static bool scan_page(struct keeper *k, struct err *err)
+{
+	static typeof(scan_pins) *const steps[] = {
+		[SCAN_FILES] = scan_files, [SCAN_PINS] = scan_pins, [SCAN_RECORDS] = scan_records
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const int64_t began_us = keeper_mono_us(k);
+	struct scan *s = &k->scan;
+
+	if (!steps[s->phase](k, mem, err))
+		return false;
+	pthread_mutex_lock(&k->lock);
+	s->due_us = keeper_mono_us(k);
+	if (s->phase == SCAN_RESTING) {
+		s->due_us += REST_MIN_US + REST_FACTOR * (s->due_us - s->started_us);
+		k->status.is_searching = false;
+		k->sync = k->sync == SYNC_SCANNING ? SYNC_WRITING : k->sync;
+	} else if (k->sync != SYNC_SCANNING) {
+		s->due_us += REST_FACTOR * (s->due_us - began_us);
+	}
+	pthread_mutex_unlock(&k->lock);
+	return true;
+}
+
+enum scan_task { TASK_WAIT, TASK_PROBE, TASK_COUNT, TASK_PAGE, TASK_UPKEEP };
+
+/* The caller has the lock. */
+static enum scan_task next_task(struct keeper *k, int64_t now_us)
+{
+	struct scan *s = &k->scan;
+
+	if (k->sync == SYNC_ASKED) {
+		k->sync = SYNC_SCANNING;
+		begin_scan(k);
+		return TASK_PROBE;
+	}
+	if (now_us >= s->probe_due_us)
+		return TASK_PROBE;
+	if (!k->is_counted)
+		return k->n_working == 0 ? TASK_COUNT : TASK_WAIT;
+	if (k->place_error.code != ERR_NONE) {
+		k->sync = k->sync == SYNC_NONE ? SYNC_NONE : SYNC_DONE;
+		return TASK_WAIT;
+	}
+	if (s->phase == SCAN_RESTING && (k->wants_scan || now_us >= s->due_us))
+		begin_scan(k);
+	if (work_queue_is_full(&k->queue))
+		s->due_us = now_us + US_PER_S;
+	return now_us >= s->due_us ? TASK_PAGE : TASK_UPKEEP;
+}
+
+bool keeper_scan(struct keeper *k, int64_t *due_us, struct err *err)
+{
+	enum scan_task task;
+
+	*due_us = keeper_mono_us(k);
+	pthread_mutex_lock(&k->lock);
+	task = k->is_idle ? TASK_WAIT : next_task(k, *due_us);
+	pthread_mutex_unlock(&k->lock);
+	if (task == TASK_PROBE)
+		return probe(k, err);
+	if (task == TASK_COUNT)
+		return count_records(k, err);
+	if (task == TASK_PAGE)
+		return scan_page(k, err);
+	*due_us += US_PER_S;
+	if (task == TASK_WAIT)
+		return true;
+	if (k->scan.due_us < *due_us)
+		*due_us = k->scan.due_us;
+	keeper_back_up(k);
+	return keeper_check(k, err);
+}
