@@ -61,6 +61,8 @@ struct look {
 	const uint32_t *guarded_peers; /* `guarded` of them */
 	uint32_t *counted;             /* peers whose copies the guard let go, in any round */
 	size_t n_counted;
+	const struct wanted_request *waiting; /* the requests, if a copy may wait for blocks */
+	size_t n_waiting;
 	struct copies_change copies; /* of the last round; all zero: none */
 	struct outcome outcome;      /* of all rounds: each follows one that was written */
 };
@@ -610,6 +612,19 @@ static bool rows_are_right(const struct look *look, const struct picture *p)
 	return look->r->policy.reconcile.workers_poll;
 }
 
+static void note_waiting(struct look *look, const struct picture *p,
+			 const struct reconcile_plan *plan)
+{
+	bool waits = false;
+
+	for (size_t i = 0; i < plan->n_desired; i++)
+		waits |= plan->desired[i].desired;
+	for (size_t i = 0; i < p->n_copies; i++)
+		waits |= p->copies[i].desired && !copy_settled(&p->copies[i]);
+	look->waiting = p->requests;
+	look->n_waiting = waits ? p->n_requests : 0;
+}
+
 static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
 		   struct cid_change *out, struct err *err)
 {
@@ -664,6 +679,7 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		look->outcome.result = copy_tally_of(view->copies, view->n_copies);
 	}
 	address(look, &p, &plan, mem);
+	note_waiting(look, &p, &plan);
 	return true;
 }
 
@@ -713,6 +729,8 @@ static void tell_events(struct replanner *r, const struct look *look)
 		return;
 	if (e->copies)
 		e->copies(e->ctx, look->item->cid, &o->change, &o->result);
+	if (e->waiting && look->n_waiting > 0)
+		e->waiting(e->ctx, look->item->cid, look->waiting, look->n_waiting);
 	if (e->unplaced)
 		e->unplaced(e->ctx, look->item->cid, look->unplaced);
 	if (e->guarded)

@@ -46,6 +46,9 @@ struct replan_events { /* told after the write; every function may be NULL */
 	void (*unplaced)(void *ctx, struct slice cid, unsigned copies);
 	/* The guard holds back the CID's copies on these `n` peers; called after every pass. */
 	void (*guarded)(void *ctx, struct slice cid, const uint32_t *peers, size_t n);
+	/* A copy of the CID may wait for blocks; called after every such pass. */
+	void (*waiting)(void *ctx, struct slice cid, const struct wanted_request *requests,
+			size_t n);
 };
 
 struct replan_options {

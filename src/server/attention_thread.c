@@ -52,6 +52,8 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.rf_min = (int32_t)s->config->owner.rf_min,
 		.max_traffic = (int64_t)s->config->owner.max_traffic,
 		.has_own_worker = s->worker != NULL,
+		.has_offsite = api->offsite_url != NULL,
+		.has_backup_key = api->has_backup_key,
 		.needs_backups = s->config->store.kind == STORE_ROCKSDB,
 		.gateway_url_problem = config_gateway_url_problem(s->config, s->mem),
 		.gateway_serves_stored = *s->config->gateway.listen && api->gateway.serves_stored,

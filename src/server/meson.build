@@ -1,4 +1,4 @@
-server_needs = [config, api, role_auth, role_billing, role_checker, role_follows, role_relay, role_webhooks, remote, store_mem, store_rocksdb, store_scylla]
+server_needs = [config, api, role_auth, role_billing, role_checker, role_follows, role_offsite, role_relay, role_webhooks, remote, store_mem, store_rocksdb, store_scylla]
 server = declare_dependency(
   link_with: static_library('server',
     'added_nodes.c',
@@ -35,6 +35,7 @@ server = declare_dependency(
     'summaries.c',
     'timekeeper.c',
     'tracing_env.c',
+    'transfer_threads.c',
     'webhook_rules.c',
     'worker_metrics.c',
     'worker_process.c',

@@ -1,4 +1,4 @@
-/* node_threads.h -- runs the roles that call nodes from the server. */
+/* node_threads.h -- runs the role that checks the setup of nodes. */
 #pragma once
 
 #include "nodes/checkup.h"

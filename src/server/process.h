@@ -17,6 +17,7 @@
 #include "server/runtime/role_thread.h"
 #include "server/scylla/cluster_store.h"
 #include "server/timekeeper.h"
+#include "server/transfer_threads.h"
 #include "store/mem/store_mem.h"
 
 enum side_listener { SIDE_GATEWAY, SIDE_IPFS_CLUSTER, SIDE_IPFS_PROXY, SIDE_LISTENERS };
@@ -56,6 +57,7 @@ struct server {
 	struct billing_threads *billing;
 	struct follow_threads *follows;
 	struct node_threads *node_threads;
+	struct transfer_threads *transfers;
 	struct cache *accounts; /* whether owners are restricted for debt */
 	struct roster *_Atomic members;
 	uint64_t members_version; /* that was followed last */

@@ -102,6 +102,7 @@ static void pin_changed(void *ctx, struct slice cid)
 	struct server *s = ctx;
 
 	count_event(&s->counting, EVENT_STATUS, cid);
+	transfers_note_change(s->transfers, cid);
 	if (s->api)
 		api_pin_changed(s->api, cid);
 }
@@ -125,6 +126,12 @@ static void copies_changed(void *ctx, struct slice cid, const struct copy_counts
 			   const struct copy_tally *result)
 {
 	reconciler_note_copies(((struct server *)ctx)->reconciler, cid, change, result);
+}
+
+static void note_waiting(void *ctx, struct slice cid, const struct wanted_request *requests,
+			 size_t n)
+{
+	transfers_note_waiting(((struct server *)ctx)->transfers, cid, requests, n);
 }
 
 static void note_unplaced(void *ctx, struct slice cid, unsigned copies)
@@ -154,6 +161,7 @@ static struct replan_options replan_options(struct server *s)
 			    .settled = settled,
 			    .copies = copies_changed,
 			    .unplaced = note_unplaced,
+			    .waiting = note_waiting,
 			    .guarded = note_guarded },
 	};
 }
@@ -328,7 +336,10 @@ static bool tell_shortage(void *ctx, const struct cid_view *view, const struct u
 
 static void requests_changed(void *ctx, struct slice cid)
 {
-	api_pin_changed(((struct server *)ctx)->api, cid);
+	struct server *s = ctx;
+
+	transfers_note_change(s->transfers, cid);
+	api_pin_changed(s->api, cid);
 }
 
 static bool in_debt(void *ctx, struct slice owner, bool *out, struct err *err)
@@ -441,6 +452,8 @@ static void make_api(struct server *s)
 				  .lends = c->upload.lends_slots },
 		.keep_free_bytes = c->planner.keep_free,
 		.keep_removed_us = c->owner.keep_removed_us,
+		.offsite_url = *c->offsite.url ? c->offsite.url : NULL,
+		.has_backup_key = *c->offsite.backup_key != '\0',
 		.upload_wait_us = c->upload.queue_us,
 		.download_slots = { (unsigned)c->download.max_concurrent,
 				    (unsigned)c->download.max_per_owner, WAITING_PER_OWNER },
@@ -626,6 +639,8 @@ static bool build(struct server *s, struct err *err)
 	if (!watch_jobs(s, err))
 		return false;
 	make_api(s);
+	if (!transfer_threads_new(s, &s->transfers, err))
+		return false;
 	make_deciders(s);
 	s->counting.hub = s->hub;
 	s->counting.worker = s->worker;
@@ -634,6 +649,8 @@ static bool build(struct server *s, struct err *err)
 	if (!counting_start(&s->counting, err) || !start_billing(s, err) || !start_roles(s, err))
 		return false;
 	await_nodes(s);
+	if (!transfer_threads_start(s->transfers, err))
+		return false;
 	return follow_threads_start(s, &s->follows, err) &&
 	       node_threads_start(s, &s->node_threads, err) && attention_thread_start(s, err) &&
 	       traffic_thread_start(s, err) && listeners_start(s, err) &&
@@ -683,6 +700,7 @@ void server_free(struct server *s)
 		return;
 	role_thread_stop(s->attention_thread);
 	node_threads_free(s->node_threads);
+	transfer_threads_stop(s->transfers);
 	follow_threads_stop(s->follows);
 	billing_threads_stop(s->billing);
 	membership_leave(s);
@@ -731,6 +749,7 @@ void server_free(struct server *s)
 		store_close(s->store);
 	store_mem_free(s->store_mem);
 	hub_free(s->hub);
+	transfer_threads_free(s->transfers);
 	worker_free(s->worker);
 	roster_free(s->members);
 	events_free(s->events);

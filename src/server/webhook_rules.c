@@ -51,7 +51,7 @@ bool webhook_rules_read(const struct config *c, struct arena *mem, struct destin
 	const char *const own[] = {
 		c->listen,          c->ipfs_cluster.listen, c->ipfs_cluster.proxy_listen,
 		c->cluster.address, c->auth.server,         c->auth.opa.url,
-		c->auth.vault.url
+		c->auth.vault.url,  c->offsite.url
 	};
 	struct ip_net *allowed = arena_new_array(mem, struct ip_net, c->webhooks.allow.n);
 	struct service_list list = { mem };

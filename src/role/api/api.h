@@ -127,6 +127,8 @@ struct api_options { /* what they point to outlives the api */
 	struct tracer *tracer;             /* may be NULL */
 	struct events *events;             /* for /v1/events; may be NULL */
 
+	const char *offsite_url; /* NULL: there is no off-site copy */
+	bool has_backup_key;
 	const struct ip_net *origin_nets; /* private networks that workers may dial origins in */
 	size_t n_origin_nets;
 	struct destinations webhook_destinations;

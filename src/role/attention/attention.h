@@ -30,6 +30,7 @@ struct attention_options { /* what they point to outlives the list */
 	int32_t rf_min;             /* likewise */
 	bool needs_backups;         /* the store is embedded and on disk */
 	bool has_own_worker;
+	bool has_offsite, has_backup_key;
 	const char *gateway_url_problem; /* NULL: none */
 	bool gateway_serves_stored;
 	int64_t max_traffic; /* of an owner without a cap of its own */

@@ -6,22 +6,66 @@
  */
 #pragma once
 
-#include "nodes/batch.h"
+#include "nodes/nodes.h"
+#include "offsite/archive.h"
 #include "role/relay/plan.h"
 #include "service/documents.h"
 
-struct delivery {
+struct relay_options {
 	struct nodes *nodes;
 	struct documents docs;
+	struct bus *bus;
+	struct shard_source shards;
+	struct gateways *gateways;
+	struct archive archive;
+	bool joins_nodes; /* peer.relay */
+	uint64_t default_quota;
 	const atomic_bool *stopping;
-	uint32_t target;
-	struct cid cid;
-	const uint32_t *cut_off; /* peers that the target is known not to reach */
-	size_t n_cut_off;
+	void (*wake)(void *ctx); /* the threads of the relay */
+	void *wake_ctx;
 };
+
+enum delivery_outcome {
+	DELIVERY_LATER,
+	DELIVERY_DONE,
+	DELIVERY_UNNEEDED, /* no copy waits, or there is no source of this kind */
+};
+
+struct delivery {
+	const struct relay_options *options;
+	struct cid cid;
+	uint32_t target;
+	unsigned attempt; /* from 0 */
+	enum delivery_outcome outcome;
+};
+
+/* from_nodes.c: does nothing if the target can connect to a holder, and so fetch the copy. */
+bool delivery_from_nodes(struct delivery *d, struct err *err) MUST_CHECK;
+
+/* from_outside.c: chooses the target, from which the other nodes then fetch.  A failure of a gateway is no error. */
+bool delivery_from_outside(struct delivery *d, struct err *err) MUST_CHECK;
+
+/* ---- for those two ---- */
+
+struct intake;
+
+/* The view of the CID.  It has no copies if the CID is denied. */
+bool delivery_view(const struct delivery *d, struct arena *mem, struct cid_view *out,
+		   struct err *err) MUST_CHECK;
+
+/* Whether the target's copy still waits, in this mode. */
+bool delivery_waits(const struct delivery *d, enum pin_mode mode, bool *waits,
+		    struct err *err) MUST_CHECK;
+
+/* Whether a node is up, can write and does not collect garbage. */
+bool delivery_takes_blocks(struct nodes *nodes, uint32_t peer);
 
 /* Drops the sources that are not up from `plan`.  True if the target can take blocks and a source is left. */
 bool delivery_is_possible(struct nodes *nodes, uint32_t target, struct relay_plan *plan);
 
-/* Does nothing if the copy no longer waits, or if its node can connect to a holder and so fetch it. */
-bool delivery_run(const struct delivery *delivery, struct err *err) MUST_CHECK;
+/* Holds the target of a waiting copy.  The intake has no limits yet. */
+bool delivery_begin(const struct delivery *d, const struct copy *copy, struct intake *out,
+		    struct err *err) MUST_CHECK;
+
+/* Stores the rest, pins the root if the DAG `is_whole`, and releases the target.  It reports a failure of the intake. */
+bool delivery_end(struct delivery *d, struct intake *in, bool is_whole, struct err *err) MUST_CHECK;

@@ -1,31 +1,37 @@
 /*
- * relay.h -- the role that copies content between nodes that cannot connect (peer.relay).
+ * relay.h -- the role that brings blocks to a node through the server: from a node that it cannot connect to
+ * (peer.relay), from the off-site copy, or from an HTTP gateway.
  *
- * It walks the open copies of each node that has a gap (service/node_checks.h), node by node in turn,
- * and delivers those that only an unreachable node has.  Each server takes the CIDs of its own shards.
- * It stores nothing: after a crash the copy is still open, and is delivered again.
+ * Each server takes the CIDs of its own shards.  Its queue is in memory: after a crash the copy is still open, and
+ * search.h finds it again.  Thread-safe.
  */
 #pragma once
 
-#include <stdatomic.h>
+#include "reconcile/reconcile.h"
+#include "role/relay/delivery.h"
 
-#include "nodes/nodes.h"
-#include "service/documents.h"
-#include "store/shard.h"
-
-#define RELAY_THREADS 4 /* one owner's copies get all but one */
-
-struct relay_options {
-	struct nodes *nodes;
-	struct documents docs;
-	struct shard_source shards;
-	const atomic_bool *stopping;
-};
+#define RELAY_THREADS           8
+#define RELAY_THREADS_PER_OWNER 3
 
 struct copy_relay;
 
+/* `options` outlives it. */
 struct copy_relay *copy_relay_new(const struct relay_options *options);
 void copy_relay_free(struct copy_relay *relay); /* NULL is fine */
 
-/* Delivers one copy if there is one.  Up to RELAY_THREADS threads may call it at once. */
-bool copy_relay_step(struct copy_relay *relay, int64_t *due_us, struct err *err) MUST_CHECK;
+/* Queues a CID that has an open copy, if a source outside the nodes may have it.  It reads nothing. */
+void copy_relay_hint(struct copy_relay *relay, struct slice cid,
+		     const struct wanted_request *requests, size_t n);
+
+/* The same for a demand.  With a `target` other than 0, the copy on that node is to come from another node. */
+void copy_relay_add(struct copy_relay *relay, uint32_t target, struct slice cid,
+		    const struct relay_demand *demand);
+
+/* Whether the queue is full. */
+bool copy_relay_is_full(struct copy_relay *relay);
+
+/* Whether a CID has found no room in it since the last call. */
+bool copy_relay_take_overflow(struct copy_relay *relay);
+
+/* Makes one delivery if one is due.  Up to RELAY_THREADS threads call it at once. */
+void copy_relay_step(struct copy_relay *relay, int64_t *due_us);

@@ -1,0 +1,217 @@
+/* from_outside.c -- a delivery of content that no node has, from the off-site copy and then from gateways. */
+#include "base/log.h"
+#include "content/root_pin.h"
+#include "role/relay/gateway_fetch.h"
+#include "service/allowance.h"
+#include "service/offsite_state.h"
+#include "service/origin_status.h"
+
+struct sources {
+	struct relay_demand demand;
+	const struct gateway *configured;
+	size_t n_configured;
+	bool has_archive;
+	struct err archive_error;
+};
+
+/* A copy whose node can fetch from another node needs no delivery. */
+static bool needs_delivery(const struct delivery *d, const struct cid_view *view,
+			   const struct copy *copy, struct arena *mem)
+{
+	struct relay_plan plan = relay_plan(view, copy->peer_no, mem);
+
+	(void)delivery_is_possible(d->options->nodes, copy->peer_no, &plan);
+	return plan.copy && (plan.n_sources == 0 || copy->failure == FAILURE_INVALID);
+}
+
+static bool has_root(const struct delivery *d, uint32_t peer)
+{
+	CLEANUP(node_link_free)
+	struct node_link *link = nodes_link(d->options->nodes, peer, NODE_READ);
+	bool has;
+
+	return link && root_has_block(link, &d->cid, &has, &(struct err){ 0 }) && has;
+}
+
+/* It prefers a node that has a part already.  Each attempt starts with another node, in case one is at fault. */
+static const struct copy *choose_target(const struct delivery *d, const struct copy **waiting,
+					size_t n)
+{
+	const struct copy *first = NULL;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct copy *copy = waiting[(d->attempt + i) % n];
+
+		if (!delivery_takes_blocks(d->options->nodes, copy->peer_no))
+			continue;
+		if (n == 1 || has_root(d, copy->peer_no))
+			return copy;
+		first = first ? first : copy;
+	}
+	return first;
+}
+
+/* Content that one owner has removed does not come back for another (rule R15). */
+static bool find_sources(const struct delivery *d, const struct cid_view *view, struct arena *mem,
+			 struct sources *out, struct err *err)
+{
+	const struct relay_options *o = d->options;
+	struct offsite_record record;
+
+	*out = (struct sources){ .demand = relay_demand_of(view, mem) };
+	if (out->demand.has_tenant)
+		out->configured = gateways_configured(o->gateways, &out->n_configured);
+	if (!o->archive.objects)
+		return true;
+	if (!offsite_record_read(&o->docs, &d->cid, mem, &record, err))
+		return false;
+	out->has_archive = out->demand.has_entry;
+	for (size_t i = 0; i < out->demand.owners.n; i++)
+		out->has_archive |= offsite_record_serves(&record, out->demand.owners.at[i]);
+	return true;
+}
+
+/* The worker applies the exact limits, but not while it waits for its next attempt. */
+static bool set_limits(struct intake *in, struct err *err)
+{
+	const struct delivery *d = in->delivery;
+	struct allowance allowance;
+	struct worker_node node;
+
+	if (nodes_get(d->options->nodes, d->target, &node) && node.used_bytes > 0 && !in->is_repair)
+		in->room = node.free_bytes + ALLOWANCE_MARGIN_MIN;
+	if (!allowance_read(d->options->docs.store, d->options->default_quota, cid_slice(&d->cid),
+			    ALLOWANCE_UNLIMITED, &allowance, err))
+		return false;
+	in->allowance = allowance.bytes;
+	return true;
+}
+
+static bool read_archive(struct intake *in, struct err *why)
+{
+	const struct delivery *d = in->delivery;
+	struct err err;
+
+	if (archive_read(d->options->archive, &d->cid, in->mode,
+			 (struct block_sink){ .put = intake_put, .ctx = in }, &err))
+		return true;
+	if (in->failure.code != ERR_NONE || err.code == ERR_INVALID)
+		return false;
+	*why = err;
+	if (why->code == ERR_CORRUPT &&
+	    !offsite_order(&d->options->docs, ORDER_CHECK, &d->cid, &err))
+		log_err(LOG_WARN, &err, "cannot order a check of the off-site copy");
+	return err_wrap(why, "from the off-site copy");
+}
+
+static void note_status(const struct delivery *d, const struct gateway *gateway, const char *text)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct documents *docs = &d->options->docs;
+	const struct origin_status status = { .text = text, .at = clock_wall_us(docs->clock) };
+	struct err err;
+
+	if (!documents_put_record(docs,
+				  origin_status_name(&d->cid, gateway->owner, gateway->url, mem),
+				  &status, status.at + ORIGIN_STATUS_KEEP_US, &err))
+		log_err(LOG_WARN, &err, "cannot store the status of an origin");
+}
+
+static bool read_owners_gateway(const struct gateway *gateway, struct intake *in)
+{
+	const char *text = "sent the content";
+	struct err why;
+	bool ok;
+
+	if (in->delivery->attempt == 0)
+		note_status(in->delivery, gateway, "fetching");
+	ok = gateway_fetch(gateway, in, &(bool){ false }, &why);
+	if (!ok)
+		text = why.text;
+	if (!ok && in->failure.code != ERR_NONE &&
+	    why.code != ERR_EXHAUSTED) /* Kubo's words are for admins */
+		text = why.code == ERR_CANCELED ? "stopped" : "the node did not take the blocks";
+	note_status(in->delivery, gateway, text);
+	return ok;
+}
+
+static bool read_configured_gateway(const struct gateway *gateway, struct intake *in)
+{
+	const struct job_run run = { .job = "fetch from",
+				     .subject = slice_str(gateway->url),
+				     .keep_us = 2 * US_PER_H };
+	bool is_unusable;
+	struct err why;
+	const bool ok = gateway_fetch(gateway, in, &is_unusable, &why);
+
+	if (in->failure.code == ERR_NONE)
+		(void)jobs_report(store_jobs(in->delivery->options->docs.store), run, !is_unusable,
+				  &why);
+	if (!ok)
+		log_debug("cannot fetch from %s: %s", gateway->url, why.text);
+	return ok;
+}
+
+/* Each source adds what the earlier ones have left missing. */
+static bool read_sources(struct sources *s, struct intake *in)
+{
+	const size_t n_named = s->demand.n_gateways;
+
+	if (s->has_archive && read_archive(in, &s->archive_error))
+		return true;
+	for (size_t i = 0; i < n_named + s->n_configured; i++) {
+		if (!intake_flush(in, &(struct err){ 0 }) || in->failure.code != ERR_NONE)
+			return false;
+		in->dag_bytes = 0;
+		if (i < n_named
+			    ? read_owners_gateway(
+				      &s->demand.gateways[(in->delivery->attempt + i) % n_named],
+				      in)
+			    : read_configured_gateway(&s->configured[i - n_named], in))
+			return true;
+	}
+	return false;
+}
+
+static bool deliver(struct delivery *d, const struct copy *copy, struct sources *sources,
+		    struct err *err)
+{
+	bool is_whole = false;
+	struct intake in;
+
+	d->target = copy->peer_no;
+	if (!delivery_begin(d, copy, &in, err))
+		return false;
+	if (set_limits(&in, err))
+		is_whole = read_sources(sources, &in);
+	else
+		in.failure = *err;
+	if (!delivery_end(d, &in, is_whole, err))
+		return false;
+	*err = sources->archive_error;
+	return is_whole || err->code == ERR_NONE;
+}
+
+bool delivery_from_outside(struct delivery *d, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct copy **waiting, *copy;
+	struct sources sources = { 0 };
+	struct cid_view view;
+	size_t n = 0;
+
+	if (!delivery_view(d, mem, &view, err))
+		return false;
+	waiting = arena_new_array(mem, const struct copy *, view.n_copies);
+	for (size_t i = 0; i < view.n_copies; i++)
+		if (needs_delivery(d, &view, &view.copies[i], mem))
+			waiting[n++] = &view.copies[i];
+	if (n > 0 && !find_sources(d, &view, mem, &sources, err))
+		return false;
+	if (!sources.has_archive && sources.demand.n_gateways + sources.n_configured == 0) {
+		d->outcome = DELIVERY_UNNEEDED;
+		return true;
+	}
+	copy = choose_target(d, waiting, n);
+	return !copy || deliver(d, copy, &sources, err);
+}

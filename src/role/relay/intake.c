@@ -1,0 +1,135 @@
+#include "role/relay/intake.h"
+
+#include "content/block_stream.h"
+#include "dag/block_hash.h"
+#include "dag/block_links.h"
+#include "kubo/classify.h"
+
+#define REVIEW_US (3 * US_PER_S)
+
+static bool stop(struct intake *in, const struct err *err)
+{
+	if (in->failure.code == ERR_NONE)
+		in->failure = *err;
+	return false;
+}
+
+static bool tell_worker(struct intake *in, const struct cid *cid, enum confirm_check check,
+			struct err *err)
+{
+	const struct delivery *d = in->delivery;
+	const struct bus_msg msg = { .topic = BUS_PIN_CONFIRM,
+				     .cid = cid_slice(cid),
+				     .peer_no = d->target,
+				     .confirm = { .token = CONFIRM_UNASKED,
+						  .sender = d->target,
+						  .kind = CONFIRM_PRESENT,
+						  .check = (uint8_t)check } };
+
+	return bus_publish(d->options->bus, &msg, 1, err) || stop(in, err);
+}
+
+bool intake_flush(struct intake *in, struct err *err)
+{
+	const bool has_news = in->new_bytes > in->reported_bytes;
+
+	if (!node_import_flush(&in->import, err))
+		return stop(in, err);
+	in->reported_bytes = in->new_bytes;
+	return !has_news || tell_worker(in, &in->delivery->cid, CONFIRM_PIN, err);
+}
+
+static bool review(struct intake *in, struct err *err)
+{
+	const struct relay_options *o = in->delivery->options;
+	const int64_t now_us = clock_mono_us(o->docs.clock);
+	const bool is_first = in->review_at == 0;
+	bool waits;
+
+	if (atomic_load(o->stopping))
+		return err_set(err, ERR_CANCELED, "the server is stopping");
+	if (in->dag_bytes > in->allowance)
+		return err_set(err, ERR_EXHAUSTED, "the content exceeds the owner's quota");
+	if (in->new_bytes > in->room)
+		return err_set(err, ERR_EXHAUSTED, "the node has no room for this content");
+	if (now_us < in->review_at)
+		return true;
+	in->review_at = now_us + REVIEW_US;
+	if (is_first)
+		return true;
+	/* Kubo stores blocks in large batches, and its worker would take a slow transfer for a stall. */
+	if (!intake_flush(in, err) || !delivery_waits(in->delivery, in->mode, &waits, err))
+		return false;
+	return waits || err_set(err, ERR_CANCELED, "the copy no longer waits for blocks");
+}
+
+bool intake_goes_on(struct intake *in, struct err *err)
+{
+	return review(in, err) || stop(in, err);
+}
+
+enum block_state { BLOCK_GOOD, BLOCK_MISSING, BLOCK_CORRUPT };
+
+static bool keep_bytes(void *out, const struct car_block *block, struct err *err UNUSED)
+{
+	buf_add_slice(out, block->data);
+	return true;
+}
+
+static bool read_local(struct intake *in, const struct cid *cid, struct buf *out,
+		       enum block_state *state, struct err *err)
+{
+	struct node_link *link = in->import.link;
+	uint64_t size = 0;
+	bool ok;
+
+	out->len = 0;
+	if (!in->is_repair && !block_may_have_links(cid))
+		ok = block_stat(link, cid, &size, err);
+	else if (block_can_check(cid))
+		ok = block_read(link, cid, out, err);
+	else
+		ok = node_export(link, cid, PIN_DIRECT,
+				 (struct block_sink){ .put = keep_bytes, .ctx = out }, err);
+	if (ok) {
+		in->dag_bytes += size + out->len;
+		*state = BLOCK_GOOD;
+		return true;
+	}
+	*state = kubo_classify(500, err->text) == KUBO_NOT_LOCAL ? BLOCK_MISSING : BLOCK_CORRUPT;
+	return node_export_shows_damage(err) || stop(in, err);
+}
+
+bool intake_find(struct intake *in, const struct cid *cid, struct buf *out, bool *has,
+		 struct err *err)
+{
+	enum block_state state;
+
+	if (!intake_goes_on(in, err) || !read_local(in, cid, out, &state, err))
+		return false;
+	*has = state == BLOCK_GOOD;
+	return true;
+}
+
+/* Kubo never overwrites a block, and a worker deletes a corrupt one only if a good one exists (rule R17). */
+static bool vouch(struct intake *in, const struct cid *cid, struct err *err)
+{
+	return !block_can_check(cid) || tell_worker(in, cid, CONFIRM_BLOCK, err);
+}
+
+bool intake_put(void *intake, const struct car_block *block, struct err *err)
+{
+	CLEANUP(buf_free) struct buf local = { 0 };
+	enum block_state state = BLOCK_MISSING;
+	struct intake *in = intake;
+
+	if (!intake_goes_on(in, err))
+		return false;
+	if (in->is_repair && !read_local(in, &block->cid, &local, &state, err))
+		return false;
+	if (state != BLOCK_MISSING)
+		return state == BLOCK_GOOD || vouch(in, &block->cid, err);
+	in->dag_bytes += block->data.len;
+	in->new_bytes += block->data.len;
+	return node_import_put(&in->import, block, err) || stop(in, err);
+}
