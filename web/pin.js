@@ -63,6 +63,8 @@ const details = (pin) => [copyable(pin.cid, 'CID'), facts({
   Mode: capitalized(pin.mode), Tags: chips(pin.tags), Zones: chips(pin.zones), 'Node tags': chips(pin.peer_tags),
   Gateway: pin.url && h('a', { href: pin.url, target: '_blank', rel: 'noopener noreferrer' }, 'Open on the gateway'),
   Id: h('code', {}, pin.id), Origins: chips([...pin.origins ?? [], ...pin.origin_urls ?? []]),
+  'Off-site copy': pin.offsite && capitalized(pin.offsite.replace('_', ' ')),
+  'Last fetch': chips(pin.origin_status?.map(({ url, status }) => `${url}: ${status}`)),
   'Full name': pin.name?.trim() !== pinName(pin) && pin.name?.trim(),
   Metadata: chips(Object.entries(pin.meta ?? {}).map(([key, value]) => `${key}=${value}`)),
 })];

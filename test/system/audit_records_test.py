@@ -338,6 +338,8 @@ route("cluster DELETE /peers/{peer}", lambda t: service(SPARE, SPARE))
 route("DELETE /v1/peers/{peer}", lambda t: service("peer ", SPARE))
 route("POST /v1/peers/{peer}/forget", lambda t: service(SPARE, SPARE))
 
+route("POST /v1/offsite/sync", lambda t: service("offsite sync", body={}))
+route("DELETE /v1/offsite/content/{cid}", of_new_cid(lambda cid: service(f"offsite rm {cid}", cid)))
 route("POST /v1/clock/confirm", lambda t: service("clock confirm", body={}))
 route("POST /v1/store/restored", lambda t: service("mark-restored"))
 route("POST /v1/billing/reconcile", lambda t: service("invoice reconcile", refused_owner="acme"))
@@ -356,6 +358,7 @@ class Audited(servers.Story):
         options["ipfs_cluster_proxy_listen"] = f"127.0.0.1:{cls.proxy_port}"
         cls.chain = payments.FakeChain(types.SimpleNamespace(addCleanup=cls.addClassCleanup))
         options |= {"billing_evm_recipient": payments.SHOP, "billing_evm_tokens": f"USDC={payments.TOKEN}"}
+        options["offsite_url"] = f"file://{cls.dir}"
         cls.p = Pinfold(cls.dir, [cls.node.url], audit_level="changes", **options, **payments.FAST)
         cls.p.up_env = cls.p.env(key=False, PINFOLD_BILLING_EXTERNAL_WEBHOOK_SECRET=PROVIDER_SECRET)
         cls.p.up_env["PINFOLD_BILLING_EVM_URL"] = cls.chain.url

@@ -216,6 +216,7 @@ def migrate(c):
 OTHER_WRITES = {"POST /v1/migration/peers", "POST /v1/migration/accounts", "POST /v1/migration/finish"}
 OTHER_WRITES |= {"POST /v1/migration/source", "POST /v1/migration/rows"}
 OTHER_WRITES |= {"POST /v1/store/restored", "POST /v1/clock/confirm", "POST /v1/pins/{id}/verify"}
+OTHER_WRITES |= {"POST /v1/offsite/sync", "DELETE /v1/offsite/content/{cid}"}
 OTHER_WRITES |= {"GET /v1/add/settings", "POST /v1/follows/{name}/check"}
 READING_RPCS = {"pinfold.v1.Pins/Get", "pinfold.v1.Pins/List", "pinfold.v1.Pins/Watch"}
 

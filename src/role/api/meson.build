@@ -91,6 +91,7 @@ api = declare_dependency(
     'v1/v1_migration.c',
     'v1/v1_move.c',
     'v1/v1_misc.c',
+    'v1/v1_offsite.c',
     'v1/v1_orders.c',
     'v1/v1_owners.c',
     'v1/v1_peer_checks.c',

@@ -544,6 +544,24 @@ static void write_entry_notes(struct json_writer *w, const struct entry_notes *n
 	json_end_object(w);
 }
 
+static void write_outside(struct json_writer *w, const struct pin_extra *extra)
+{
+	if (extra->offsite)
+		json_key_cstr(w, "offsite", extra->offsite);
+	if (extra->n_origins == 0)
+		return;
+	json_key(w, "origin_status");
+	json_begin_array(w);
+	for (size_t i = 0; i < extra->n_origins; i++) {
+		json_begin_object(w);
+		json_key_cstr(w, "url", extra->origins[i].url);
+		json_key_cstr(w, "status", extra->origins[i].status.text);
+		json_key_time(w, "time", extra->origins[i].status.at);
+		json_end_object(w);
+	}
+	json_end_array(w);
+}
+
 void v1_write_content(struct json_writer *w, const struct owner_pin *row)
 {
 	json_key_ulid(w, "id", &row->request_id);
@@ -577,6 +595,7 @@ void v1_write_pin(struct json_writer *w, const struct owner_pin *row, const stru
 		json_key_bool(w, "had_content", true);
 	if (extra->unfinished.has_begun && row->copies == 0)
 		write_unfinished(w, &extra->unfinished);
+	write_outside(w, extra);
 	if (extra->entry)
 		write_entry_notes(w, extra->entry);
 	if (extra->kept) {

@@ -11,6 +11,7 @@
 #include "kubo/kubo.h"
 #include "model/unfinished.h"
 #include "planning/shortage.h"
+#include "records/offsite_record.h"
 #include "role/api/delegates.h"
 #include "service/lost_found.h"
 #include "service/pins/pins.h"
@@ -45,6 +46,11 @@ struct queue_place {
 	bool at_least; /* the queue is longer than what was read: both may be more */
 };
 
+struct shown_origin {
+	const char *url;
+	struct origin_status status;
+};
+
 /* What is shown of a pin beside its row. */
 struct pin_extra {
 	struct delegates *delegates;  /* of /pins alone; refreshed */
@@ -55,8 +61,11 @@ struct pin_extra {
 	const struct queue_place *places;     /* for each copy of the view, or NULL */
 	const struct kubo_progress *progress; /* likewise; all 0 where nothing is known */
 	const int64_t *scrubbed_at; /* likewise: by the last round; 0 if none has checked it */
-	struct unfinished_pin unfinished;      /* all 0 where nothing is known */
-	struct shortage shortage;              /* of copies; none where nothing is known */
+	struct unfinished_pin unfinished; /* all 0 where nothing is known */
+	struct shortage shortage;         /* of copies; none where nothing is known */
+	const char *offsite;              /* its state there; NULL: not looked at */
+	struct shown_origin *origins;     /* its gateways that were asked */
+	size_t n_origins;
 	struct slice_list allocations;         /* wished; empty where they were not looked up */
 	int64_t source_created;                /* us; of a migrated pin, else 0 */
 	const struct owner_pin *const *others; /* the pins of an upload's further roots */

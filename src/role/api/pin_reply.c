@@ -1,6 +1,9 @@
 #include "role/api/pin_reply.h"
 
 #include "model/cluster_pin.h"
+#include "model/origin_url.h"
+#include "service/offsite_state.h"
+#include "service/origin_status.h"
 #include "service/scrub_state.h"
 #include "store/kept.h"
 #include "store/shown.h"
@@ -176,6 +179,41 @@ bool pin_reply_entry(struct call *c, const struct owner_pin *row, struct pin_ext
 	       lost_found_notes(c->api->options.store, row, &view, notes, err);
 }
 
+/* The off-site copy and the pin's own gateways.  A pin without either costs no read. */
+static bool look_outside(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
+			 struct err *err)
+{
+	const struct documents docs = { .store = c->api->options.store,
+					.clock = c->api->options.clock };
+	const struct offsite_pin *pin;
+	struct offsite_record record;
+	struct cid cid;
+
+	if (!cid_decode(row->cid, &cid, err))
+		return false;
+	extra->origins = arena_new_array(c->mem, struct shown_origin, row->origins.n);
+	extra->n_origins = 0;
+	for (size_t i = 0; i < row->origins.n; i++) {
+		struct shown_origin origin = { .url = origin_gateway(row->origins.at[i], c->mem) };
+		bool found = false;
+
+		if (origin.url &&
+		    !documents_get_record(&docs,
+					  origin_status_name(&cid, row->owner, origin.url, c->mem),
+					  c->mem, &origin.status, &found, err))
+			return false;
+		if (found)
+			extra->origins[extra->n_origins++] = origin;
+	}
+	if (!c->api->options.offsite_url)
+		return true;
+	if (!offsite_record_read(&docs, &cid, c->mem, &record, err))
+		return false;
+	pin = offsite_record_pin(&record, &row->request_id);
+	extra->offsite = offsite_state_name(pin ? pin->state : OFFSITE_WAITING);
+	return true;
+}
+
 bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extra *extra,
 		    struct err *err)
 {
@@ -188,6 +226,8 @@ bool pin_reply_look(struct call *c, const struct owner_pin *row, struct pin_extr
 		return false;
 	if (!c->psa && (!store_peers_of(store, &all, c->mem, &peers, &extra->n_peers, err) ||
 			!look_wishes(c, row, extra, err)))
+		return false;
+	if (!c->psa && !look_outside(c, row, extra, err))
 		return false;
 	extra->peers = peers;
 	extra->liveness = call_liveness(c);

@@ -65,6 +65,9 @@ check_fn check_gateway_url, check_opt_outs;
 /* check_owners.c */
 check_fn check_owners, check_invoices, check_webhooks, check_follows;
 
+/* check_offsite.c */
+check_fn check_offsite;
+
 /* check_mail.c */
 check_fn check_mail;
 

@@ -91,6 +91,7 @@ static const struct job_item {
 	  .type = SUBJECT_COPY,
 	  .remedy = remedy_for_unpin },
 	{ .job = JOB_RELAY, .code = ATTENTION_COPIES_STUCK, .type = SUBJECT_COPY },
+	{ .job = JOB_OFFSITE, .code = ATTENTION_OFFSITE_FAILING, .type = SUBJECT_JOB },
 	{ .job = JOB_INVOICE, .code = ATTENTION_INVOICES_FAILING, .type = SUBJECT_INVOICE },
 	{ .job = JOB_CLOSING, .code = ATTENTION_INVOICES_FAILING, .type = SUBJECT_INVOICE },
 	{ .job = JOB_STORE_READ,

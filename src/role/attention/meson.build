@@ -7,7 +7,7 @@ role_attention = declare_dependency(
     'check_gateway.c',
     'check_jobs.c', 'check_mail.c',
     'check_nodes.c',
-    'check_owners.c',
+    'check_offsite.c', 'check_owners.c',
     'check_pins.c',
     'check_service.c',
     'codes.c',

@@ -7,11 +7,12 @@
 #include "role/api/v1/v1_peer_find.h"
 #include "role/api/v1/v1_risks.h"
 #include "service/billing/accounts.h"
+#include "service/offsite_state.h"
 
 #define TTL_MAX_US (36600 * US_PER_DAY)
 
 struct owner_in {
-	bool disabled, gateway;
+	bool disabled, gateway, offsite;
 	const json_t *replicas, *zones, *peer_tags;
 	struct slice ttl, max_ttl;
 	int64_t priority, max_pins, max_bytes, per_s, fetches, max_traffic;
@@ -22,6 +23,7 @@ struct owner_in {
 enum {
 	F_DISABLED,
 	F_GATEWAY,
+	F_OFFSITE,
 	F_REPLICAS,
 	F_TTL,
 	F_MAX_TTL,
@@ -37,6 +39,7 @@ enum {
 static const struct json_field owner_fields[] = {
 	[F_DISABLED] = { "disabled", JSON_FLAG, AT(disabled) },
 	[F_GATEWAY] = { "gateway", JSON_FLAG, AT(gateway) },
+	[F_OFFSITE] = { "offsite", JSON_FLAG, AT(offsite) },
 	[F_REPLICAS] = { "replicas", JSON_OTHER, AT(replicas), .nullable = true },
 	[F_TTL] = { "ttl", JSON_STR, AT(ttl) },
 	[F_MAX_TTL] = { "max_ttl", JSON_STR, AT(max_ttl) },
@@ -71,8 +74,10 @@ static bool write_owner(struct call *c, struct json_writer *w, const struct owne
 	const struct owner_bounds bounds = pins_bounds(c->api->options.pins, row);
 	struct owner_usage usage;
 	int64_t max_traffic;
-	bool served;
+	bool served, offsite = false;
 
+	if (c->api->options.offsite_url && !offsite_owner_is_on(DOCS(c), row->owner, &offsite, err))
+		return false;
 	if (!published_owner(c->api->published, row->owner, &served, err) ||
 	    !traffic_meter_cap(c->api->options.traffic, row->owner, &max_traffic, err) ||
 	    (with_usage && !store_usage(c->api->options.store, row->owner, &usage, err)))
@@ -81,6 +86,8 @@ static bool write_owner(struct call *c, struct json_writer *w, const struct owne
 	json_key_str(w, "owner", row->owner);
 	json_key_bool(w, "disabled", row->disabled);
 	json_key_bool(w, "gateway", served);
+	if (c->api->options.offsite_url)
+		json_key_bool(w, "offsite", offsite);
 	if (row->rf_min)
 		settings_json_write(
 			w, &(struct pin_settings){ .rf_min = row->rf_min, .rf_max = row->rf_max },
@@ -246,6 +253,23 @@ static bool set_traffic_cap(struct call *c, const json_t *changes, struct err *e
 					     err);
 }
 
+/* A scan finds the pins that the change lets through. */
+static bool set_offsite(struct call *c, const json_t *changes, struct err *err)
+{
+	const json_t *on = json_object_get(changes, "offsite");
+	struct offsite_status status;
+
+	if (on && !offsite_owner_set(DOCS(c), c->params[0], json_is_true(on), err))
+		return false;
+	if (!c->api->options.offsite_url)
+		return true;
+	if (!offsite_status_read(DOCS(c), c->mem, &status, err))
+		return false;
+	if (!json_is_true(on) && status.totals.pins[OFFSITE_OVER_QUOTA] == 0)
+		return true;
+	return offsite_order(DOCS(c), ORDER_SCAN, NULL, err);
+}
+
 bool v1_patch_owner(struct call *c, struct err *err)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
@@ -282,7 +306,7 @@ bool v1_patch_owner(struct call *c, struct err *err)
 	if (gateway &&
 	    !published_set_owner(c->api->published, c->params[0], json_is_true(gateway), err))
 		return false;
-	if (!set_traffic_cap(c, json_root(doc), err))
+	if (!set_traffic_cap(c, json_root(doc), err) || !set_offsite(c, json_root(doc), err))
 		return false;
 	log_change(c, json_root(doc));
 	if (!apply_to_entries(c, json_root(doc), err) ||

@@ -1,0 +1,43 @@
+/* The check of the off-site copy.  Its failures are jobs. */
+#include "model/duration.h"
+#include "role/attention/check.h"
+#include "service/offsite_state.h"
+
+static void add_count(struct check_step *step, enum attention_code code, int64_t count,
+		      const char *detail)
+{
+	if (count > 0)
+		findings_add(step->found, (struct attention_finding){ .code = code,
+								      .count = (uint64_t)count,
+								      .detail = detail });
+}
+
+static void add_backlog(struct check_step *step, const struct offsite_status *status)
+{
+	const int64_t age_us = clock_wall_us(step->docs.clock) - status->backlog_since;
+	char age[DURATION_TEXT_MAX];
+
+	duration_text(age_us > 0 ? age_us / US_PER_S * US_PER_S : 0, age);
+	add_count(step, age_us > US_PER_DAY ? ATTENTION_OFFSITE_BEHIND : ATTENTION_OFFSITE_BACKLOG,
+		  status->backlog,
+		  arena_printf(step->mem, "The oldest has waited for %s.%s", age,
+			       status->is_searching ? " More may be found." : ""));
+}
+
+bool check_offsite(struct check_step *step, struct err *err)
+{
+	struct offsite_status status;
+
+	if (!step->options->has_offsite)
+		return true;
+	step->reads++;
+	if (!offsite_status_read(&step->docs, step->mem, &status, err))
+		return false;
+	add_count(step, ATTENTION_OFFSITE_NO_BACKUP,
+		  step->options->needs_backups && !step->options->has_backup_key, NULL);
+	add_count(step, ATTENTION_OFFSITE_DAMAGED, status.totals.pins[OFFSITE_DAMAGED], NULL);
+	add_count(step, ATTENTION_OFFSITE_OVER_QUOTA, status.totals.pins[OFFSITE_OVER_QUOTA], NULL);
+	add_count(step, ATTENTION_OFFSITE_OTHER_ZONE, status.totals.pins[OFFSITE_OTHER_ZONE], NULL);
+	add_backlog(step, &status);
+	return true;
+}
