@@ -190,6 +190,7 @@ const struct command commands[] = {
 			 "Pin the whole DAG, or only its root block. Default: recursive." },
 		       { "wait", NULL, "Wait until every pin is pinned or has failed." },
 		       { "timeout", "DURATION", "Total time limit of --wait." },
+		       { "roots", NULL, "With -, accept paths such as ipfs://CID/1.json, and pin each root CID once." },
 		       { "verbose", NULL, "With -, print the id and CID of every pin." } } },
 	{ "pin ls", "[CID...]", "List pins, newest first.", NULL, cmd_pin_ls, 0, MANY, TO_SERVER,
 	  .options = { PIN_FILTERS,
@@ -222,6 +223,13 @@ const struct command commands[] = {
 	  "With --wait, exits with 1 unless each copy is intact or was repaired.", cmd_pin_verify, 1, MANY, TO_SERVER,
 	  .options = { { "wait", NULL, "Wait for the check and its repairs, and print the result." },
 		       { "timeout", "DURATION", "With --wait: fail after this long. The check continues." } } },
+	{ "pin refs", "REF[/PATH]", "List the IPFS links in a pin's JSON files.",
+	  "A pin does not keep what its files only name, such as the images of an NFT collection. This reads the files "
+	  "that end with .json or have no extension, and lists the root CIDs of their ipfs:// and gateway links. "
+	  "The exit code is 1 if a root has no pin, or a file was skipped.",
+	  cmd_pin_refs, 1, 1, TO_SERVER,
+	  .options = { { "pin", NULL, "Pin the roots that have no pin, with the settings of this pin." },
+		       { "origin", "ADDRESS", "With --pin: a multiaddr or a gateway's URL to fetch them from." } } },
 	{ "pin replicate", "COPIES [CID...]", "Raise the number of copies of all pins that match.",
 	  "It raises the maximum and keeps the minimum, so the pins stay pinned meanwhile. It never lowers a number.",
 	  cmd_pin_replicate, 1, MANY, TO_SERVER,
@@ -731,6 +739,7 @@ const struct command commands[] = {
 			 "owner.concurrent_fetches." },
 		       { "gateway", "on|off", "With off, the gateway serves none of this owner's pins, "
 		                              "whatever they say." },
+		       { "offsite", "on|off", "With off, no more content of this owner goes to the off-site copy." },
 		       { "disabled", "true|false", "Refuse to create or change this owner's pins. "
 		                                   "It can still read and remove them." } } },
 
@@ -752,6 +761,22 @@ const struct command commands[] = {
 	  cmd_store_check, .takes = TAKES_CONFIG | TAKES_JSON,
 	  .options = { { "repair", NULL, "Rebuild the index rows that do not match the pins." },
 		       REMOTE_STORE } },
+	{ "offsite status", "", "Show what the off-site copy holds, and its backlog.", NULL, cmd_offsite_status, TO_SERVER },
+	{ "offsite sync", "[CID...]", "Wait until the off-site copy is complete, and back up the store there.",
+	  "The files of each given CID are read, and written again if they are damaged. The exit code is 1 if "
+	  "something could not be written.",
+	  cmd_offsite_sync, 0, MANY, TO_SERVER,
+	  .options = { { "timeout", "DURATION", "Fail after this long. The server continues." } } },
+	{ "offsite check", "[STORE_ID]", "Read and verify the off-site copy, and change nothing.",
+	  "It needs no server, only its configuration. The exit code is 1 if content is damaged, or if the "
+	  "newest backup of the store cannot be read.",
+	  cmd_offsite_check, 0, 1, .takes = TAKES_CONFIG | TAKES_JSON,
+	  .options = { { "quick", NULL, "Compare only the sizes of the content's files." } } },
+	{ "offsite rm", "CID...", "Delete the off-site files of a CID that has no pin.",
+	  "Without this command, they are deleted owner.keep_removed after the last pin has ended.",
+	  cmd_offsite_rm, 1, MANY, TO_SERVER,
+	  .options = { { "timeout", "DURATION", "Fail after this long. The server continues. Default: 1m." } } },
+
 	{ "store backup", "DIR|-", "Back up the embedded store into a new directory, or as a tar stream.",
 	  "If a server has the store open, it sends the backup while it keeps serving. The backup "
 	  "is verified on arrival. A directory is itself a store; - writes an archive to stdout."
@@ -761,12 +786,14 @@ const struct command commands[] = {
 		                      "the newest N there. A DIR whose newest backup is of "
 		                      "another store is refused." },
 		       REMOTE_STORE } },
-	{ "store restore", "DIR|FILE|-", "Restore the embedded store from a backup directory or archive.",
+	{ "store restore", "[DIR|FILE|-]", "Restore the embedded store from a backup directory or archive.",
 	  "Stop the server first. The whole backup is verified. "
 	  "- reads an archive from stdin.",
-	  cmd_store_restore, 1, 1, .takes = TAKES_CONFIG | TAKES_JSON,
+	  cmd_store_restore, 0, 1, .takes = TAKES_CONFIG | TAKES_JSON,
 	  .options = { { "replace", NULL, "Once the backup is verified, rename the existing store to "
-		                          "store.old-TIME and put the backup in its place." } } },
+		                          "store.old-TIME and put the backup in its place." },
+		       { "from-offsite", NULL, "Use the newest intact backup at offsite.url. If several stores "
+		                               "are there, the argument is the id of one." } } },
 	{ "store mark-restored", "", "Turn restore mode on after restoring a snapshot or a disk image.",
 	  "Run it before you start a server. In restore mode nothing is unpinned, deleted by "
 	  "retention or billed. It also unlocks a keyspace from pinfold schema apply --for-restore.",

@@ -19,6 +19,9 @@ enum exit_code cmd_pin_retry(struct invocation *in);
 
 /* cmd_pin_care.c */
 enum exit_code cmd_pin_verify(struct invocation *in);
+
+/* cmd_pin_refs.c */
+enum exit_code cmd_pin_refs(struct invocation *in);
 enum exit_code cmd_pin_replicate(struct invocation *in);
 
 /* cmd_access.c */
@@ -210,3 +213,9 @@ enum exit_code cmd_help(struct invocation *in);
 enum exit_code cmd_version(struct invocation *in);
 enum exit_code cmd_completion(struct invocation *in);
 enum exit_code cmd_doc(struct invocation *in);
+
+/* cmd_offsite.c, cmd_offsite_check.c */
+enum exit_code cmd_offsite_status(struct invocation *in);
+enum exit_code cmd_offsite_sync(struct invocation *in);
+enum exit_code cmd_offsite_rm(struct invocation *in);
+enum exit_code cmd_offsite_check(struct invocation *in);

@@ -16,7 +16,7 @@ const struct help_section help_sections[] = {
 	  { "usage", "price", "invoice", "payment", "account", "seller", "billing",
 	    "webhook" } },
 	{ "Servers and the store",
-	  { "up", "cluster", "worker", "config", "store", "migrate", "clock", "schema",
+	  { "up", "cluster", "worker", "config", "store", "offsite", "migrate", "clock", "schema",
 	    "cql", "bus", "model", "bench" } },
 	{ "Help",
 	  { "help", "doc", "completion", "version" } },

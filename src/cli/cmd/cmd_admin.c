@@ -134,11 +134,13 @@ static const struct column owner_columns[] = {
 	{ ">FETCHES", "max_fetches", COLUMN_LIMIT },
 	{ ">MAX TRAFFIC", "max_traffic", COLUMN_SIZE_LIMIT },
 	{ "GATEWAY", "gateway", COLUMN_TEXT },
+	{ "OFF-SITE", "offsite", COLUMN_TEXT }, /* not in the released columns of `owner ls` */
 };
 
 enum exit_code cmd_owner_ls(struct invocation *in)
 {
-	return list(in, "/v1/owners", "owners", owner_columns, ARRAY_LEN(owner_columns));
+	return list(in, "/v1/owners", "owners", owner_columns,
+		    ARRAY_LEN(owner_columns) - !stdout_is_terminal());
 }
 
 static enum exit_code check_owners(const struct invocation *in)
@@ -167,6 +169,7 @@ enum exit_code cmd_owner_set(struct invocation *in)
 	static const struct ask_member members[] = {
 		{ "disabled", "disabled", ASK_YES_NO },
 		{ "gateway", "gateway", ASK_ON_OFF },
+		{ "offsite", "offsite", ASK_ON_OFF },
 		{ "replicas", "replicas", ASK_REPLICAS, .or_default = true },
 		{ "ttl", "ttl", ASK_TEXT },
 		{ "max-ttl", "max_ttl", ASK_TEXT },

@@ -19,6 +19,7 @@
 #include "cli/copy_dir.h"
 #include "cli/deny_carry.h"
 #include "cli/offline.h"
+#include "cli/offsite_source.h"
 #include "cli/progress.h"
 #include "server/runtime/server_file.h"
 #include "service/recovery.h"
@@ -96,7 +97,9 @@ static void print_result(const struct invocation *in, const char *store, const c
 {
 	CLEANUP(json)
 	json_t *result = json_pack("{ss ss ss*}", "store", store, "backup",
-				   strcmp(backup, "-") ? dir_absolute(backup, in->mem) : backup,
+				   strcmp(backup, "-") && !is_given(in, "from-offsite")
+					   ? dir_absolute(backup, in->mem)
+					   : backup,
 				   "old_store", old_store);
 
 	if (is_given(in, "json"))
@@ -472,7 +475,7 @@ static bool unpack(void *file, const char *part, int fd, struct err *err)
 	return ok && backup_receiver_end(receiver, err) && check_backup(part, err);
 }
 
-static bool restore(const char *backup, const char *path, struct err *err)
+static bool restore_local(const char *backup, const char *path, struct err *err)
 {
 	const bool from_stdin = strcmp(backup, "-") == 0;
 	struct stat st;
@@ -489,6 +492,43 @@ static bool restore(const char *backup, const char *path, struct err *err)
 	if (!from_stdin)
 		(void)fclose(file);
 	return ok || err_wrap(err, "%s", from_stdin ? "stdin" : backup);
+}
+
+struct restore_source {
+	const char *name; /* a path or "-", or the URL of the off-site backup that was used */
+	const struct offsite_source *offsite; /* NULL: it is local */
+	const struct sealed_backup *backup;
+};
+
+static bool unpack_offsite(void *source, const char *part, int fd, struct err *err)
+{
+	const struct restore_source *from = source;
+
+	return offsite_source_unpack(from->offsite, from->backup, fd, err) &&
+	       check_backup(part, err);
+}
+
+static bool restore(struct restore_source *from, const char *path, struct arena *mem,
+		    struct err *err)
+{
+	struct sealed_backups list;
+
+	if (!from->offsite)
+		return restore_local(from->name, path, err);
+	if (!offsite_source_backups(from->offsite, mem, &list, err) ||
+	    !offline_make_parent(path, err))
+		return false;
+	for (size_t i = 0;; i++) {
+		from->backup = &list.at[i];
+		from->name =
+			arena_printf(mem, "%s/%s", from->offsite->url, from->backup->folder.path);
+		if (build_dir(path, unpack_offsite, from, mark, err))
+			return true;
+		if (err->code != ERR_CORRUPT || i + 1 == list.n)
+			return false;
+		(void)fprintf(stderr, "warning: Trying an older backup, because of %s\n",
+			      err->text);
+	}
 }
 
 /* A name beside `path` that is not taken. */
@@ -517,8 +557,8 @@ static bool swap_stores(const char *path, const char *fresh, const char *old, st
 
 /* The old store may be damaged, so only its deny list is read, before it is locked.  The lock keeps out
  * a server that has another data directory.  *old is its new name. */
-static bool replace(const char *backup, const char *link, struct arena *mem, const char **old,
-		    struct deny_carry *denied, struct err *err)
+static bool replace(struct restore_source *from, const char *link, struct arena *mem,
+		    const char **old, struct deny_carry *denied, struct err *err)
 {
 	char path[PATH_MAX];
 	const int lock = realpath(link, path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
@@ -534,7 +574,7 @@ static bool replace(const char *backup, const char *link, struct arena *mem, con
 		ok = err_set(err, ERR_UNAVAILABLE,
 			     "%s is in use; stop the program that has it open", path);
 	else
-		ok = restore(backup, fresh, err) && deny_carry_write(denied, fresh, err);
+		ok = restore(from, fresh, mem, err) && deny_carry_write(denied, fresh, err);
 	ok = ok && offline_give_back(fresh, path, err) && swap_stores(path, fresh, *old, err);
 	if (!ok)
 		dir_remove_flat(fresh);
@@ -575,7 +615,7 @@ static void report_deny_list(const struct deny_carry *denied)
 			      denied->gap);
 }
 
-enum exit_code cmd_store_restore(struct invocation *in)
+static enum exit_code restore_store(struct invocation *in, struct restore_source *from)
 {
 	struct deny_carry denied = { .gap = "there was no old store" };
 	struct offline like = { 0 };
@@ -593,9 +633,9 @@ enum exit_code cmd_store_restore(struct invocation *in)
 	if (!offline_keep_servers_out(like.data, &lock, &err))
 		return offline_failed(&err);
 	if (access(path, F_OK) != 0)
-		ok = restore(in->args[0], path, &err);
+		ok = restore(from, path, in->mem, &err);
 	else if (is_given(in, "replace"))
-		ok = replace(in->args[0], path, in->mem, &old, &denied, &err);
+		ok = replace(from, path, in->mem, &old, &denied, &err);
 	else
 		ok = err_set(&err, ERR_INVALID,
 			     "%s already exists; add --replace to move it aside once the backup is "
@@ -608,13 +648,29 @@ enum exit_code cmd_store_restore(struct invocation *in)
 		rmdir(like.data);
 	if (!ok)
 		return offline_failed(&err);
-	print_result(in, path, in->args[0], old);
+	print_result(in, path, from->name, old);
 	if (old)
 		(void)fprintf(stderr,
 			      "Moved the old store to %s. Delete it when you no longer need it.\n",
 			      old);
-	(void)fprintf(stderr, "Restored %s from %s.\n%s\n" RESTORE_ADVICE, path, in->args[0],
+	(void)fprintf(stderr, "Restored %s from %s.\n%s\n" RESTORE_ADVICE, path, from->name,
 		      description);
 	report_deny_list(&denied);
 	return EXIT_DONE;
+}
+
+enum exit_code cmd_store_restore(struct invocation *in)
+{
+	CLEANUP(offsite_source_close) struct offsite_source offsite = { 0 };
+	const char *argument = in->n_args > 0 ? in->args[0] : NULL;
+	enum exit_code code;
+
+	if (is_given(in, "from-offsite")) {
+		code = offsite_source_open(in, argument, &offsite);
+		return code ? code
+			    : restore_store(in, &(struct restore_source){ .offsite = &offsite });
+	}
+	if (!argument)
+		return usage_error(in, "name a backup, or add --from-offsite");
+	return restore_store(in, &(struct restore_source){ .name = argument });
 }

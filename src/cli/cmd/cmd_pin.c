@@ -184,6 +184,35 @@ static void print_kept(struct arena *mem, const json_t *pin)
 		       member(mem, pin, "id", "?"));
 }
 
+static void print_outside(struct arena *mem, const json_t *pin)
+{
+	static const char *const reasons[][2] = {
+		{ "damaged", "damaged; it is written again from a node" },
+		{ "denied", "neither written nor read, because the content is denied" },
+		{ "left_out", "not written, because its owner is left out" },
+		{ "other_zone", "not written, because its zones do not include offsite.zone" },
+		{ "over_quota",
+		  "waiting, because the owner's removed content there exceeds its byte quota" },
+	};
+	const json_t *origins = json_object_get(pin, "origin_status");
+	const char *state = member(mem, pin, "offsite", "");
+
+	print_line("gateways", member_list(mem, pin, "origin_urls"), mem);
+	for (size_t i = 0; i < json_array_size(origins); i++) {
+		const json_t *origin = json_array_get(origins, i);
+
+		print_line("fetch",
+			   arena_printf(mem, "%s, %s: %s", member(mem, origin, "url", "?"),
+					member_when(mem, origin, "time"),
+					member(mem, origin, "status", "?")),
+			   mem);
+	}
+	for (size_t i = 0; i < ARRAY_LEN(reasons); i++)
+		if (strcmp(state, reasons[i][0]) == 0)
+			state = reasons[i][1];
+	print_line("off-site", state, mem);
+}
+
 void print_pin(struct client *client, const json_t *pin)
 {
 	static const char *const texts[] = { "id",   "cid",     "status",         "mode",
@@ -208,6 +237,7 @@ void print_pin(struct client *client, const json_t *pin)
 		if (s->kind == KIND_WORDS || s->kind == KIND_ADDRESSES)
 			print_line(s->label, member_list(mem, pin, s->name), mem);
 	}
+	print_outside(mem, pin);
 	print_line("prefers", member_list(mem, pin, "allocations"), mem);
 	printf("%-9s %s%s%s\n%-9s %s\n", "copies", replicas(mem, pin), minimum_note(mem, pin),
 	       harm_of(pin), "size", pin_size(mem, pin));

@@ -1,0 +1,143 @@
+#include "cli/offsite_source.h"
+
+#include <stdio.h>
+
+#include "backup/receiver.h"
+#include "cli/offline.h"
+#include "cli/progress.h"
+#include "server/transfer_threads.h"
+
+#define STORE_ID_LEN 26
+
+static bool has_content(struct archive a, struct arena *mem, bool *has, struct err *err)
+{
+	struct object_cursor cursor = { 0 };
+	struct object_page page = { 0 };
+	bool ok = true;
+
+	while (ok && page.n == 0 && !cursor.is_done)
+		ok = objects_list(a.objects, archive_folder(a, ARCHIVE_CONTENT, NULL, mem).path,
+				  &cursor, mem, &page, err);
+	object_cursor_close(&cursor);
+	*has = page.n > 0;
+	return ok;
+}
+
+static void print_stores(struct objects *objects, const struct object_page *stores,
+			 struct arena *mem)
+{
+	for (size_t i = 0; i < stores->n; i++) {
+		const struct archive a = { .objects = objects, .store_id = stores->at[i].name };
+		struct sealed_backups list;
+		const bool has_backup =
+			sealed_list(a, mem, &list, &(struct err){ 0 }) && list.n > 0;
+
+		(void)fprintf(stderr, "%s  last backup: %s\n", a.store_id,
+			      has_backup ? list.at[0].name : "none");
+	}
+}
+
+/* A new server that was started before the restore has added a store without content. */
+static bool choose_store(struct archive *a, const char *wanted, struct arena *mem, struct err *err)
+{
+	struct object_page all, stores = { 0 }, filled = { 0 };
+
+	if (!objects_list_all(a->objects, "", mem, &all, err))
+		return false;
+	for (size_t i = 0; i < all.n; i++) {
+		bool has;
+
+		a->store_id = all.at[i].name;
+		if (strlen(a->store_id) != STORE_ID_LEN ||
+		    strspn(a->store_id, "0123456789abcdef") != STORE_ID_LEN)
+			continue;
+		if (wanted && strcmp(wanted, a->store_id) == 0)
+			return true;
+		if (!has_content(*a, mem, &has, err))
+			return false;
+		object_page_add(&stores, all.at[i], mem);
+		if (has)
+			object_page_add(&filled, all.at[i], mem);
+	}
+	if (stores.n == 0)
+		return err_set(err, ERR_INVALID, "the off-site copy is empty");
+	a->store_id = filled.n == 1 ? filled.at[0].name : stores.at[0].name;
+	if (!wanted && (filled.n == 1 || stores.n == 1))
+		return true;
+	print_stores(a->objects, &stores, mem);
+	return err_set(err, ERR_INVALID,
+		       "the off-site copy has these stores; pass the id of one as an argument");
+}
+
+enum exit_code offsite_source_open(const struct invocation *in, const char *store_id,
+				   struct offsite_source *out)
+{
+	struct objects_options place;
+	struct config_result result;
+	struct err err;
+
+	if (!command_config(in, NULL, &result, &err))
+		return usage_error(in, "%s", err.text);
+	place = offsite_place(&result.config);
+	if (!*place.url)
+		return usage_error(in, "offsite.url is not set; pass the server's configuration "
+				       "with --config FILE");
+	*out = (struct offsite_source){ .url = place.url,
+					.backup_key = result.config.offsite.backup_key,
+					.is_for_cluster =
+						result.config.store.kind == STORE_SCYLLA };
+	if (!objects_open(&place, &out->archive.objects, &err))
+		return usage_error(in, "%s", err.text);
+	return choose_store(&out->archive, store_id, in->mem, &err) ? EXIT_DONE
+								    : offline_failed(&err);
+}
+
+bool offsite_source_backups(const struct offsite_source *source, struct arena *mem,
+			    struct sealed_backups *out, struct err *err)
+{
+	struct sealed_backups all;
+
+	if (!*source->backup_key)
+		return err_set(err, ERR_INVALID,
+			       "offsite.backup_key is not set, so the store cannot be restored");
+	if (!sealed_list(source->archive, mem, &all, err))
+		return false;
+	*out = (struct sealed_backups){ .at = all.at };
+	for (size_t i = 0; i < all.n; i++)
+		if (all.at[i].manifest.n_parts > 0 || all.at[i].is_malformed)
+			out->at[out->n++] = all.at[i];
+	return out->n > 0 ||
+	       err_set(err, ERR_INVALID, "the off-site copy has no backup of the store %s",
+		       source->archive.store_id);
+}
+
+struct unpacking {
+	struct backup_receiver *receiver;
+	struct progress progress;
+	uint64_t bytes, total;
+};
+
+static bool take_bytes(void *unpacking, struct slice bytes, struct err *err)
+{
+	struct unpacking *u = unpacking;
+
+	u->bytes += bytes.len;
+	progress_show_received(&u->progress, u->bytes, u->total);
+	return backup_receiver_add(u->receiver, bytes, err);
+}
+
+bool offsite_source_unpack(const struct offsite_source *source, const struct sealed_backup *backup,
+			   int dir_fd, struct err *err)
+{
+	CLEANUP(backup_receiver_free)
+	struct backup_receiver *receiver = backup_receiver_new(dir_fd);
+	struct unpacking u = { .receiver = receiver, .total = manifest_bytes(&backup->manifest) };
+	bool ok;
+
+	progress_start(&u.progress);
+	ok = sealed_read(backup, source->backup_key,
+			 (struct byte_sink){ .put = take_bytes, .ctx = &u }, err) &&
+	     backup_receiver_end(receiver, err);
+	progress_clear(&u.progress);
+	return ok || err_wrap(err, "the backup %s", backup->name);
+}
