@@ -1,186 +1,29 @@
 """Every item of the attention list is provoked, found in all its outlets, and gone after its remedy (rule R19).
 
-usage: attention_test.py Content|Service|Jobs|Database|Owners|Money|Nodes|NodeRestarts|Audiences
-
-A method named after a code provokes the item, yields while it is there, and then applies the remedy.
-The command that the item prints is run as printed: by the scenario if it changes something, and otherwise for it.
+usage: attention_test.py Content|Service|Jobs|Offsite|Database|Owners|Money|Nodes|NodeRestarts|Audiences
 """
 
 import json
 import os
-import pty
 import re
-import signal
-import ssl
 import subprocess
 import time
 
 import node_faults
 import servers
+from attention import SCENARIOS, Installation, OnScylla, items, metric, operator_key, scenarios, text_of
 from distributed import Worker
 from lost_found_test import FOUND, plant
 from mail_test import PASSWORD, SENDER, USER, MailServer
 from node_errors_test import ERROR, FailingProxy
-from payments import FAST, PAYER, SHOP, TOKEN, FakeChain, OwnProvider, Receiver, ask, await_payment, clock_at, issue
+from payments import PAYER, SHOP, TOKEN, FakeChain, OwnProvider, Receiver, ask, await_payment, issue
 from servers import Pinfold, cid_of, peer_id, stays, until
 from sites import Publishing
 
+from offsite import Directory
+
 FAIL_WRITES = os.environ.get("FAIL_WRITES", str(servers.ROOT / "build/test/lib/libfail_writes.so"))
 HOUR, DAY = 3600, 86400
-SCENARIOS = set()
-READS = re.compile(r"pinfold (status|drift|usage|get|\w+ (ls|get|log|check|status))\b")
-
-
-def items(p, key=None):
-    return {item["code"]: item for item in p.ask("GET", "/v1/attention", key=key).json["items"]}
-
-
-def metric(p):
-    """{(code, severity): value}"""
-    series = re.findall(r'^attention_affected{code="(\w+)",severity="(\w+)"} (\d+)$', text_of(p, "/metrics"), re.M)
-    return {(code, severity): int(value) for code, severity, value in series}
-
-
-def operator_key(p):
-    key = p.owner_key("ops", "read")
-    p.cli("role", "add", "key:" + key.split("_")[2], "operator", "--all-owners")
-    return key
-
-
-def text_of(p, path):
-    return p.ask("GET", path).body.decode()
-
-
-class Installation(servers.Story):
-    where = ()  # the options that reach its database
-
-    def serve(self, n=1, *fake_options, prepare=lambda p: None, **options):
-        self.nodes = [self.fake("--id", peer_id(f"node {i}"), *fake_options) for i in range(n)]
-        options = FAST | {"peer_grace": "1h", "worker_retry_min": "50ms", "worker_retry_max": "200ms"} | options
-        self.p = p = Pinfold(self.dir / self._testMethodName, [node.url for node in self.nodes], **options)
-        p.up_env = p.env(key=False, SKEW_LINK=str(p.dir.parent / "skew"), **clock_at(time.time()))
-        prepare(p)
-        self.addCleanup(p.kill)
-        p.start()
-        until(lambda: sum(peer["up"] for peer in p.peers()) == n, "the nodes are up")
-        return p
-
-    def tenant(self, **options):
-        self.key = self.serve(**options).owner_key("acme")
-        return self.p
-
-    def set_clock_ahead(self, seconds):
-        link = self.p.dir.parent / "skew"
-        link.unlink(missing_ok=True)
-        link.symlink_to(str(seconds))
-
-    def pin(self, name, key=None, **fields):
-        pin = self.p.pin(cid_of(name), key, name=name, **fields)
-        until(lambda: self.p.status(pin, key) == "pinned", "it is pinned")
-        return pin
-
-    def holder(self, name):
-        return next(node for node in self.nodes if cid_of(name) in node.pins())
-
-    def withdraw(self):
-        for node in self.nodes:
-            node.fault("fail", on="pin/add", text="no-provider")
-
-    def as_printed(self, typed="", code=0, **values):
-        """Runs the item's command at a terminal, with the values of its first subject for the words in capitals."""
-        subject = (self.item["affected"] or [{}])[0]
-        values = {"ID": subject.get("id"), "PEER": subject.get("id"), "OWNER": subject.get("owner")} | values
-        words = [values.get(word, word) for word in self.item["command"].split()[1:]]
-        words += self.where if words[0] in ("schema", "store", "cql") else []
-        env = self.p.env(PINFOLD_DATA=str(self.p.dir))
-        keyboard, terminal = pty.openpty()
-        os.write(keyboard, typed.encode())
-        done = subprocess.run([servers.PROGRAM, *words], env=env, cwd=self.p.dir.parent, stdin=terminal, text=True,
-                              capture_output=True, timeout=servers.PATIENCE, check=False)
-        os.close(keyboard)
-        os.close(terminal)
-        self.assertEqual(done.returncode, code, (words, done.stdout, done.stderr))
-        self.has_run_command = True
-        return done
-
-    def apply_remedy(self):
-        self.p.cli(*re.search("`pinfold (.*?)`", self.item["affected"][0]["remedy"])[1].split())
-
-    def serve_with_tls(self, expired=False):
-        """The certificate is valid for two days."""
-        self.cert, key = servers.self_signed(self.dir, self._testMethodName, expired=expired)
-
-        def with_tls(p):
-            p.url, p.context = p.url.replace("http", "https"), ssl._create_unverified_context()
-            plain = p.env
-            p.env = lambda **more: plain(**{"PINFOLD_CA": str(self.cert)} | more)
-
-        return self.serve(prepare=with_tls, tls_cert_file=str(self.cert), tls_key_file=str(key))
-
-    def renew_certificate(self, code):
-        command = ["openssl", "x509", "-in", self.cert, "-signkey", self.cert.with_suffix(".key"), "-days", "90"]
-        subprocess.run([*command, "-out", self.cert], check=True, capture_output=True)
-        stays(lambda: code in items(self.p), "the old certificate is still in use", 2.5)
-        self.p.process.send_signal(signal.SIGHUP)
-
-    def follow_through(self, code):
-        steps = getattr(self, code)()
-        expected, p = next(steps), self.p
-        until(lambda: expected in json.dumps(items(p).get(code)), f"{code} says {expected}")
-        self.item = item = items(p)[code]
-        critical = any(other["severity"] == "critical" for other in items(p).values())
-        shown = p.cli("status", "--check", code=int(critical)).stdout
-        self.assertIn(f"{item['severity']} {code}: ", shown.split("\nserver ")[0])
-        self.assertIn(f"Run: {item['command']}\n", p.cli("status").stdout)
-        self.assertGreater(metric(p)[code, item["severity"]], 0)
-        until(lambda: re.search(f'attention={code} .*msg="needs attention', p.log.read_text()), "it is logged")
-        self.has_run_command = False
-        if READS.match(item["command"]) and code not in ("checks_failed", "store_read_only", "database_nodes_down"):
-            self.as_printed(code=int(item["command"].startswith(("pinfold peer check", "pinfold get"))))
-        self.assertIsNone(next(steps, None))
-        self.assertTrue(self.has_run_command, item["command"])
-        until(lambda: code not in items(p), f"{code} is gone")
-        self.assertNotIn(code, p.cli("status").stdout)
-        self.assertEqual(metric(p)[code, item["severity"]], 0)
-        if code != "gateway_url_unusable":  # only a restart ends it
-            until(lambda: re.search(f'attention={code} .*msg="no longer', p.log.read_text()), "its end is logged")
-
-
-class OnScylla(Installation):
-    replication = "{'class': 'NetworkTopologyStrategy', 'dc1': 3}"
-
-    def on_scylla(self, *orders):
-        self.scylla = scylla = servers.FakeScylla("--nodes", 3, "--replicas", 3, "--shards", 1)
-        self.addCleanup(scylla.stop)
-        for order in orders:
-            self.assertEqual(scylla.order(order), "ok")
-        self.where = ["--scylla-hosts", "127.0.0.1", "--scylla-port", str(scylla.port)]
-        self.serve(
-            store="scylla", scylla_hosts="127.0.0.1", scylla_port=str(scylla.port), scylla_replication=self.replication
-        )
-        return scylla
-
-    def pile_up_tombstones(self):
-        """Returns the message of the item, which leaves out a table whose read timed out only once."""
-        self.on_scylla()
-        self.scylla.order("fault of=api_keys like=token do=error code=4608 times=4")  # a read and its retries
-        self.assertEqual(self.p.ask("GET", "/v1/keys").status, 200)
-        for n in range(12):
-            self.p.unpin(self.p.pin(cid_of(n)))
-        self.assertNotIn("database_tombstones", items(self.p))
-        self.scylla.order("timeouts 10")
-        self.assertEqual(self.p.ask("GET", "/v1/pins").json["pins"], [])
-        message = until(lambda: items(self.p).get("database_tombstones"), "it needs attention")["message"]
-        self.assertNotIn("api_keys", message)
-        return message
-
-
-def scenarios(cls):
-    """Makes a test of each method that is not one."""
-    for code in [name for name, value in vars(cls).items() if callable(value) and not name.startswith("test_")]:
-        SCENARIOS.add(code)
-        setattr(cls, f"test_{code}", lambda self, code=code: self.follow_through(code))
-    return cls
 
 
 @scenarios
@@ -675,6 +518,76 @@ class Sites(Publishing, Installation):
         self.assertIn(ERROR, self.as_printed().stdout)
         proxy.broken = []
         p.cli("follow", "check", "docs", "--wait")
+
+
+class WithOffsite(Installation):
+    def with_offsite(self, key="sesame", **options):
+        kubos = servers.Kubos(self.dir, 1)
+        self.addCleanup(kubos.stop)
+        self.node, self.place = kubos.nodes[0], Directory(self.dir / self._testMethodName)
+        self.fake = lambda *_: self.node
+        secrets = {"PINFOLD_OFFSITE_BACKUP_KEY": key}
+        return self.serve(prepare=lambda p: p.up_env.update(secrets), offsite_url=self.place.url, **options)
+
+    def upload(self, *flags):
+        return self.p.cli("add", "-Q", "--wait", "-", *flags, stdin=os.urandom(100_000).hex()).stdout.strip()
+
+    def restart(self, **env):
+        self.p.stop()
+        self.p.up_env |= env
+        self.p.start()
+
+
+@scenarios
+class Offsite(WithOffsite):
+    def offsite_failing(self):
+        self.with_offsite().cli("offsite", "sync")
+        self.place.delete("pinfold-offsite")
+        self.upload()
+        yield "may not be mounted"
+        self.place.write("pinfold-offsite", b"")
+        self.as_printed()
+
+    def offsite_damaged(self):
+        p, cid = self.with_offsite(), self.upload()
+        p.cli("offsite", "sync")
+        self.node.kill()
+        self.place.delete(self.place.keys()[0])
+        p.cli("offsite", "sync", cid, code=1)
+        yield "1 pin has damaged files"
+        self.node.boot()
+
+    def offsite_no_backup(self):
+        self.with_offsite(key="")
+        yield "offsite.backup_key"
+        self.restart(PINFOLD_OFFSITE_BACKUP_KEY="sesame")
+
+    def offsite_backlog(self):
+        self.with_offsite(key="", offsite_rate="20KiB")
+        self.upload()
+        yield "The oldest has waited for"
+
+    def offsite_behind(self):
+        self.with_offsite(key="", offsite_rate="20KiB")
+        self.upload()
+        self.set_clock_ahead(25 * HOUR)
+        yield "over a day behind"
+
+    def offsite_over_quota(self):
+        p, cid = self.with_offsite(), self.upload()
+        p.cli("offsite", "sync")
+        p.cli("pin", "rm", cid)
+        p.cli("offsite", "sync")
+        p.cli("owner", "set", "admin", "--max-bytes", "150kB")
+        p.pin(self.node.put_block(b"small"))
+        yield "exceeds the byte quota"
+        p.cli("owner", "set", "admin", "--max-bytes", "1GB")
+
+    def offsite_other_zone(self):
+        self.with_offsite(offsite_zone="eu").cli("peer", "set", "1", "--zone", "de")
+        cid = self.upload("--zone", "de")
+        yield "1 pin has no off-site copy"
+        self.p.cli("pin", "update", cid, "--zone", "de,eu")
 
 
 class RealNodes(Installation):

@@ -7,7 +7,7 @@ import json
 import re
 
 import servers
-from attention_test import items
+from attention import items
 from distributed import Member, Nats, Worker, two_servers
 from identity import Issuer
 from payments import PAYER, JsonServer, Providers, ask, await_payment, issue, server
