@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "interop/settings_json.h"
 #include "service/documents.h"
+#include "store/streams.h"
 
 #define STORED_SETTINGS (SETTINGS_ALL & ~(unsigned)SETTING_GATEWAY) /* that is in the metadata */
 
@@ -22,7 +23,7 @@ const char *removal_cause_name(enum removal_cause cause)
 
 struct slice removal_stream(struct slice owner, struct arena *mem)
 {
-	return slice_str(arena_printf(mem, "removed/%.*s", SLICE_FMT(owner)));
+	return slice_str(arena_printf(mem, REMOVAL_STREAM_PREFIX "%.*s", SLICE_FMT(owner)));
 }
 
 uint8_t removal_shard(const struct ulid *id)

@@ -3,7 +3,9 @@
  *
  * A stream is named by its user and has EVENT_SHARDS shards, each ordered by time and id.  Writers
  * spread their records over the shards, because one shard of a stream has one replica set in a
- * cluster.  An append needs no read and no compare-and-set.  Appending the same record again
+ * cluster, except in the streams of streams.h.
+ *
+ * An append needs no read and no compare-and-set.  Appending the same record again
  * changes nothing, so a writer that derives `at` and `id` from the cause may retry after an unknown
  * outcome.  As with every write, a record is durable only after store_when_durable().
  */

@@ -14,7 +14,7 @@ bool event_weeks_apply(const struct store *store, struct slice stream)
 
 struct slice event_week_stream(int64_t at_us, struct arena *mem)
 {
-	return slice_str(arena_printf(mem, "audit@%" PRIi64, at_us / WEEK_US));
+	return slice_str(arena_printf(mem, AUDIT_WEEK_PREFIX "%" PRIi64, at_us / WEEK_US));
 }
 
 static bool is_listed(struct store *store, const struct event_row *entry)

@@ -8,6 +8,7 @@
 #pragma once
 
 #include "store/event_log.h"
+#include "store/streams.h"
 
 #define WEEK_US (7 * US_PER_DAY)
 
@@ -16,9 +17,6 @@ bool event_weeks_apply(const struct store *store, struct slice stream);
 
 /* The name of the weekly stream that holds time `at_us`. */
 struct slice event_week_stream(int64_t at_us, struct arena *mem);
-
-/* The name of the index.  Its records are dated at the start of their week. */
-#define EVENT_WEEKS_INDEX SLICE_LIT("audit@weeks")
 
 /* Gives a record the stream that it is to be stored in, and first lists its week in the index. */
 bool event_weeks_place(struct store *store, struct event_row *row, struct arena *mem,

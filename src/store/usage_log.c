@@ -4,6 +4,7 @@
 
 #include "store/handle.h"
 #include "store/shown.h"
+#include "store/streams.h"
 #include "store/usage_writes.h"
 
 struct __attribute__((packed)) body { /* big-endian; the CID follows */
@@ -23,7 +24,7 @@ struct usage_level usage_level_of(const struct owner_pin *pin)
 
 struct slice usage_stream(struct slice owner, struct arena *mem)
 {
-	return slice_str(arena_printf(mem, "usage/%.*s", SLICE_FMT(owner)));
+	return slice_str(arena_printf(mem, USAGE_STREAM_PREFIX "%.*s", SLICE_FMT(owner)));
 }
 
 struct event_row usage_event_row(struct slice owner, const struct usage_event *e, int64_t at_us,

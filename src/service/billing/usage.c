@@ -5,6 +5,7 @@
 #include "service/billing/pin_levels.h"
 
 #define PAGE   1000
+#define EVENTS 4000 /* of a page, which costs a large owner two requests for each stripe */
 #define DAY_S  86400
 #define REREAD 100000    /* events after which a replay no longer reads the oldest again */
 #define RECENT (1 << 18) /* pins of one shard whose size is remembered */
@@ -194,7 +195,7 @@ bool usage_replay(const struct documents *docs, struct slice owner, struct usage
 	CLEANUP(arena_free) struct arena *scratch = arena_new();
 	CLEANUP(json_decref) json_t *opening = NULL;
 	struct event_query query = { usage_stream(owner, scratch),
-				     .until_us = (to + 1) * US_PER_DAY - 1, .limit = PAGE };
+				     .until_us = (to + 1) * US_PER_DAY - 1, .limit = EVENTS };
 	struct rollup r = { from, clock_wall_us(docs->clock) / US_PER_S, start, days };
 	__int128 bytes[2];
 

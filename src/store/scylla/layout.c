@@ -50,7 +50,8 @@ static const struct placing {
 	[TABLE_API_KEYS] = { 0, TOKEN_BITS },
 	[TABLE_DENY_LIST] = { 0, TOKEN_BITS },
 	[TABLE_SETTINGS] = { 0, TOKEN_BITS },
-	[TABLE_EVENT_LOG] = { 2, 32, .time = 3, .parts = 60, .part = US_PER_MIN },
+	[TABLE_EVENT_LOG] = { 2, 32, .time = 3, .parts = 60, .part = US_PER_MIN,
+			      STRIPED(STREAM, 5) },
 	[TABLE_DOCUMENTS] = { 2, 0 },
 };
 

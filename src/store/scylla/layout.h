@@ -30,7 +30,7 @@
  *	owners             owner         -
  *	owner_parts        owner         -
  *	op_dedup           owner, op_id  -
- *	event_log          stream, shard a minute of its time
+ *	event_log          stream, shard a minute of its time; some streams are striped
  *	documents          kind, scope   -
  *	peers              its name      peer_no
  *	deny_list          -             digest
@@ -81,8 +81,9 @@ bool layout_span(enum table table, int64_t token, void *row, struct layout_span 
 
 enum layout_striping {
 	STRIPED_NOT,
-	STRIPED_BY_SHARD, /* of the CID, which becomes the top 6 bits of the token */
-	STRIPED_BY_OWNER, /* as the owner's schedule says */
+	STRIPED_BY_SHARD,  /* of the CID, which becomes the top 6 bits of the token */
+	STRIPED_BY_OWNER,  /* as the owner's schedule says */
+	STRIPED_BY_STREAM, /* log_stripes.h */
 };
 /* How the rows of a table are spread. */
 enum layout_striping layout_striping(enum table table);

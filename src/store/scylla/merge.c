@@ -1,5 +1,6 @@
 #include "store/scylla/merge.h"
 
+#include "store/scylla/log_stripes.h"
 #include "store/scylla/raw.h"
 
 #define ROWS_UNKNOWN  256   /* wanted by a query that does not say */
@@ -12,8 +13,9 @@ struct cursor { /* in one stripe */
 	struct arena *mem; /* of the rows; NULL until there are some */
 	const void **rows;
 	size_t n, cap, at;
-	size_t page; /* rows that the last read asked for */
-	bool ended;  /* no rows follow those in the buffer */
+	size_t page;              /* rows that the last read asked for */
+	bool ended;               /* no rows follow those in the buffer */
+	struct first_calls calls; /* that read_first_pages() has yet to make */
 };
 
 struct merge {
@@ -25,12 +27,18 @@ struct merge {
 
 /* ---- which stripes ----------------------------------------------------------------------- */
 
-static unsigned owner_stripes(struct stripes *stripes, const struct store_query *q)
+/* It does not depend on the times of the query, so a search and a verification see the same records. */
+static unsigned stripe_count(struct stripes *stripes, const struct store_query *q)
 {
 	const struct table_schema *schema = table_schema(q->table);
 	struct slice owner;
 	unsigned count;
 
+	if (layout_striping(q->table) == STRIPED_BY_SHARD)
+		return SHARDS;
+	if (layout_striping(q->table) == STRIPED_BY_STREAM)
+		return log_stripe_count(stripes, ((const struct event_row *)q->equal)->stream,
+					INT64_MAX);
 	memcpy(&owner, (const uint8_t *)q->equal + schema->columns[0].offset, sizeof(owner));
 	count = stripes_at(stripes, owner, INT64_MAX).count;
 	return q->table == TABLE_OWNER_TOTALS && count > SHARDS ? SHARDS : count;
@@ -52,8 +60,7 @@ static bool is_within_bounds(const struct store_query *q, uint8_t stripe)
 static size_t stripes_wanted(struct stripes *stripes, const struct store_query *q,
 			     uint8_t out[STRIPES_MAX])
 {
-	unsigned count =
-		layout_striping(q->table) == STRIPED_BY_OWNER ? owner_stripes(stripes, q) : SHARDS;
+	unsigned count = stripe_count(stripes, q);
 	size_t n = 0;
 
 	for (unsigned i = 0; i < count; i++) {
@@ -86,27 +93,54 @@ static struct reading reading_of(const struct merge *m, struct cursor *c,
 	return reading_in_stripe(m->source, &(struct store_reading){ q, buffer_row, c }, c->stripe);
 }
 
-/* A failure that a smaller read may avoid leaves all stripes to refill(). */
+/* The cursor's next call is made only if this one has no further page and has not filled the buffer. */
+static bool take_first_page(const struct merge *m, struct cursor *c, const struct store_query *q,
+			    struct cql_rows *page, struct err *err)
+{
+	const bool has_more = page->paging_state.ptr != NULL;
+	struct reading r = reading_of(m, c, q);
+
+	if (!reading_take_first_page(&r, page, err))
+		return false;
+	c->calls.at++;
+	c->calls.n--;
+	c->ended = r.enough || (!has_more && c->calls.n == 0);
+	if (c->ended || has_more || c->n >= c->page)
+		c->calls.n = 0;
+	return true;
+}
+
+static size_t next_calls(const struct merge *m, struct cql_call *calls)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < m->n; i++)
+		if (m->cursors[i].calls.n > 0)
+			calls[n++] = *m->cursors[i].calls.at;
+	return n;
+}
+
+/* A failure that a smaller read may avoid leaves the rest of all stripes to refill(). */
 static bool read_first_pages(struct merge *m, struct arena *mem, struct err *err)
 {
 	struct cql_call *calls = arena_new_array(mem, struct cql_call, m->n);
-	struct cql_rows *pages = arena_new_array(mem, struct cql_rows, m->n);
 	struct store_query q = *m->q;
 
 	q.limit = 0;
 	for (size_t i = 0; i < m->n; i++) {
 		struct reading r = reading_of(m, &m->cursors[i], &q);
 
-		if (!reading_first_page(&r, m->cursors[i].page, mem, &calls[i], err))
+		if (!reading_first_calls(&r, m->cursors[i].page, mem, &m->cursors[i].calls, err))
 			return false;
 	}
-	if (!cql_run_all(m->source->statements->db, calls, m->n, mem, pages, err))
-		return err->code == ERR_TOO_MUCH || raw_timed_out(err);
-	for (size_t i = 0; i < m->n; i++) {
-		struct reading r = reading_of(m, &m->cursors[i], &q);
+	for (size_t n = next_calls(m, calls); n > 0; n = next_calls(m, calls)) {
+		struct cql_rows *pages = arena_new_array(mem, struct cql_rows, n);
 
-		if (!reading_take_first_page(&r, &pages[i], &m->cursors[i].ended, err))
-			return false;
+		if (!cql_run_all(m->source->statements->db, calls, n, mem, pages, err))
+			return err->code == ERR_TOO_MUCH || raw_timed_out(err);
+		for (struct cursor *c = m->cursors; c < m->cursors + m->n; c++)
+			if (c->calls.n > 0 && !take_first_page(m, c, &q, pages++, err))
+				return false;
 	}
 	return true;
 }
@@ -141,13 +175,18 @@ static bool next_cursor(const struct merge *m, struct cursor **out, struct err *
 	*out = NULL;
 	for (size_t i = 0; i < m->n; i++) {
 		struct cursor *c = &m->cursors[i];
+		int order;
 
 		if (c->at == c->n && !c->ended && !refill(m, c, err))
 			return false;
 		if (c->at == c->n)
 			continue;
-		if (!*out ||
-		    row_key_cmp(c->table, c->rows[c->at], (*out)->rows[(*out)->at], n_key) < 0)
+		order = *out ? row_key_cmp(c->table, c->rows[c->at], (*out)->rows[(*out)->at],
+					   n_key)
+			     : -1;
+		if (order == 0 && c->table == TABLE_EVENT_LOG) /* skips the older copy */
+			(*out)->at++;
+		if (order <= 0)
 			*out = c;
 		if (c->table == TABLE_PINS_BY_PEER) /* later stripes have later keys */
 			break;
@@ -188,6 +227,33 @@ static bool merge_stripes(struct reading_source *source, const struct store_read
 	return ok;
 }
 
+static bool names_record(const struct store_query *q)
+{
+	return q->table == TABLE_EVENT_LOG && q->n_equal == table_schema(q->table)->n_key;
+}
+
+/* Gives the newest copy of one record of event_log. */
+static bool read_record(struct reading_source *source, const struct store_reading *what,
+			struct err *err)
+{
+	struct stripes *stripes = source->statements->stripes;
+	const struct log_copies copies = log_copies_of(stripes, what->query->equal);
+
+	for (size_t i = 0; i < copies.n; i++) {
+		struct reading r = reading_in_stripe(source, what, copies.stripes[i]);
+
+		if (!reading_run(&r, err))
+			return false;
+		if (r.given == 0)
+			continue;
+		/* This copy proves that the upgrade is finished, and would hide a rewrite in stripe 0. */
+		if (copies.stripes[i] != 0)
+			stripes_enable_logs(stripes);
+		break;
+	}
+	return true;
+}
+
 bool merge_is_needless(struct reading_source *source, const struct store_reading *what,
 		       struct reading *out)
 {
@@ -195,6 +261,8 @@ bool merge_is_needless(struct reading_source *source, const struct store_reading
 	uint8_t stripes[STRIPES_MAX];
 
 	*out = reading(source, what);
+	if (names_record(q))
+		return false;
 	/* One stripe is named, or the whole ring is read in the order of its tokens. */
 	if (q->n_equal >= layout_stripe_columns(q->table) ||
 	    q->n_equal < layout_hashed_columns(q->table))
@@ -211,6 +279,8 @@ bool merge_read(struct reading_source *source, const struct store_reading *what,
 	struct reading r;
 	size_t n;
 
+	if (names_record(what->query))
+		return read_record(source, what, err);
 	if (merge_is_needless(source, what, &r))
 		return reading_run(&r, err);
 	n = stripes_wanted(source->statements->stripes, what->query, stripes);

@@ -7,6 +7,7 @@ store_scylla = declare_dependency(
     'keyspace.c',
     'layout.c',
     'loading.c',
+    'log_stripes.c',
     'merge.c',
     'notes.c',
     'quorum_probe.c',
@@ -29,7 +30,7 @@ store_scylla = declare_dependency(
     include_directories: inc, dependencies: [store_schema, cql]),
   include_directories: inc, dependencies: [store_schema, cql, cc.find_library('m')])
 
-foreach t : ['capacity', 'grants', 'layout', 'tables', 'totals']
+foreach t : ['capacity', 'grants', 'layout', 'log_stripes', 'tables', 'totals']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_scylla, cmocka]), suite: 'unit')
 endforeach

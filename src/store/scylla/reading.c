@@ -43,7 +43,7 @@ static void give(struct reading *r, const void *row)
 	if (q->n_equal > 0 && row_key_cmp(q->table, row, q->equal, q->n_equal) != 0)
 		return; /* shares the place of those that are wanted */
 	if (r->stripe >= 0 && q->after && row_key_cmp(q->table, row, q->after, q->n_after) <= 0)
-		return; /* see reading_first_page() */
+		return; /* see reading_first_calls() */
 	r->first = r->first ? r->first : row;
 	r->last = row;
 	if (q->until && row_key_cmp(q->table, row, q->until, q->n_until) > 0) {
@@ -569,13 +569,16 @@ struct reading reading_in_stripe(struct reading_source *source, const struct sto
 	return r;
 }
 
+static bool call_first_page(struct reading *r, size_t n_rows, struct arena *mem,
+			    struct cql_call *call, struct err *err);
+
 bool reading_begin(struct reading *r, struct arena *mem, struct cql_call *call, struct err *err)
 {
 	const struct store_query *q = r->q;
 
 	assert(!q->after && !q->until);
 	if (q->n_equal < layout_token_columns(q->table))
-		return reading_first_page(r, rows_wanted(r), mem, call, err);
+		return call_first_page(r, rows_wanted(r), mem, call, err);
 	return call_place(r, q->equal, q->n_equal, false, mem, call, err);
 }
 
@@ -682,20 +685,46 @@ bool reading_is_empty(const struct reading *r)
 	return after_order(r->q) > 0 || range.first > range.last;
 }
 
-bool reading_first_page(struct reading *r, size_t n_rows, struct arena *mem, struct cql_call *call,
-			struct err *err)
+static bool call_first_page(struct reading *r, size_t n_rows, struct arena *mem,
+			    struct cql_call *call, struct err *err)
 {
 	struct layout_range range = first_page_range(r);
 
 	return call_range(r, range.first - 1, range.last, n_rows, mem, call, err);
 }
 
-bool reading_take_first_page(struct reading *r, struct cql_rows *page, bool *ended, struct err *err)
+static bool add_calls_behind(struct reading *r, struct round *round, size_t n_rows, struct err *err)
+{
+	const struct layout_range range = first_page_range(r);
+
+	r->behind = r->q->after;
+	r->n_behind = r->q->n_after;
+	if (!add_rest_of_place(r, round, err))
+		return false;
+	for (size_t i = 0; i < round->n; i++)
+		round->calls[i].page_size = page_of(n_rows);
+	return range.first == range.last ||
+	       call_range(r, range.first, range.last, n_rows, round->mem, next_call(round), err);
+}
+
+bool reading_first_calls(struct reading *r, size_t n_rows, struct arena *mem,
+			 struct first_calls *out, struct err *err)
+{
+	const bool exact = r->q->table == TABLE_EVENT_LOG && after_order(r->q) == 0;
+	struct round round = { .mem = mem };
+
+	if (exact ? !add_calls_behind(r, &round, n_rows, err)
+		  : !call_first_page(r, n_rows, mem, next_call(&round), err))
+		return false;
+	*out = (struct first_calls){ .at = arena_new_array(mem, struct cql_call, round.n),
+				     .n = round.n };
+	memcpy(out->at, round.calls, round.n * sizeof(*out->at));
+	return true;
+}
+
+bool reading_take_first_page(struct reading *r, struct cql_rows *page, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
-	if (!take_rows(r, page, mem, err))
-		return false;
-	*ended = r->enough || !page->paging_state.ptr;
-	return true;
+	return take_rows(r, page, mem, err);
 }

@@ -74,10 +74,15 @@ bool reading_begin(struct reading *r, struct arena *mem, struct cql_call *call,
 bool reading_end(struct reading *r, const struct cql_call *call, struct cql_rows *first,
 		 struct err *err) MUST_CHECK;
 
-/* One call for the first `n_rows` rows of a query in key order that is not empty.  It starts at the
- * beginning of the partition of `after`, so its page may have fewer rows that count. */
-bool reading_first_page(struct reading *r, size_t n_rows, struct arena *mem, struct cql_call *call,
-			struct err *err) MUST_CHECK;
-/* Gives the rows of that page.  *ended: the query has no others. */
-bool reading_take_first_page(struct reading *r, struct cql_rows *page, bool *ended,
-			     struct err *err) MUST_CHECK;
+struct first_calls { /* their rows follow each other, to the end of the query */
+	struct cql_call *at;
+	size_t n;
+};
+
+/* The calls for a query in key order that is not empty, with pages of `n_rows`.  In event_log they start
+ * exactly behind `after`.  Other tables have small partitions, so one call starts at the beginning of the
+ * partition of `after`, and its page may have fewer rows that count. */
+bool reading_first_calls(struct reading *r, size_t n_rows, struct arena *mem,
+			 struct first_calls *out, struct err *err) MUST_CHECK;
+/* Gives the rows of the first page of such a call.  Sets r->enough at the query's `until`. */
+bool reading_take_first_page(struct reading *r, struct cql_rows *page, struct err *err) MUST_CHECK;

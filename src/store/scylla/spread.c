@@ -2,6 +2,8 @@
 
 #include "base/log.h"
 #include "cql/token.h"
+#include "store/scylla/log_stripes.h"
+#include "store/scylla/raw.h"
 
 #define SAMPLES_PER_STRIPE 1024
 #define SKEW_US            (30 * US_PER_MIN) /* between two processes, as start-up allows */
@@ -91,7 +93,7 @@ static bool is_sampled(const struct spread *s, const struct store_write *w)
 		       0;
 }
 
-void spread_after_writes(const struct spread *s, const struct store_write *writes, size_t n)
+static void spread_owners(const struct spread *s, const struct store_write *writes, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
 		const struct owner_pin *pin = writes[i].row;
@@ -105,6 +107,57 @@ void spread_after_writes(const struct spread *s, const struct store_write *write
 			log_err(LOG_WARN, &err, "cannot update the stripes of an owner");
 		return;
 	}
+}
+
+/* A step is final, so the database's clock dates it, in case this machine's is wrong. */
+static bool add_audit_step(const struct spread *s, unsigned count, struct err *err)
+{
+	struct stripe_step step = { .count = count };
+	int64_t now_us;
+
+	if (!raw_time(s->table->db, &now_us, err))
+		return false;
+	step.from_ms = (now_us + STRIPE_DELAY_US) / US_PER_MS;
+	if (!stripe_table_add(s->table, AUDIT_SCHEDULE, step, err))
+		return false;
+	log_info("the audit log will have %u stripes once all processes know of them", count);
+	return true;
+}
+
+static void spread_audit_log(struct spread *s)
+{
+	const int64_t now_us = clock_mono_us(s->table->clock);
+	int64_t due_us = s->audit_due_us;
+	struct cql_counters counters;
+	unsigned count;
+	struct err err;
+
+	if (now_us < due_us ||
+	    !atomic_compare_exchange_strong(&s->audit_due_us, &due_us, now_us + US_PER_MIN))
+		return;
+	cql_counters(s->table->db, &counters);
+	count = log_audit_stripes(counters.nodes_up);
+	if (count <= stripes_at(s->table->stripes, AUDIT_SCHEDULE, INT64_MAX).count)
+		return;
+	if (!s->store->ops->upgrade_finished(s->store, UPGRADE_FROM_SCHEMA_7))
+		return;
+	if (!add_audit_step(s, count, &err))
+		log_err(LOG_WARN, &err, "cannot update the stripes of the audit log");
+}
+
+static bool is_audit_record(const struct store_write *w)
+{
+	const struct event_row *record = w->row;
+
+	return w->table == TABLE_EVENT_LOG &&
+	       slice_eq(log_schedule(record->stream), AUDIT_SCHEDULE);
+}
+
+void spread_after_writes(struct spread *s, const struct store_write *writes, size_t n)
+{
+	spread_owners(s, writes, n);
+	if (n > 0 && is_audit_record(&writes[0])) /* they are appended by themselves */
+		spread_audit_log(s);
 }
 
 struct processes {

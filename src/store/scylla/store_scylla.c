@@ -15,6 +15,7 @@
 #include "store/scylla/keyspace.h"
 #include "store/scylla/layout.h"
 #include "store/scylla/loading.h"
+#include "store/scylla/log_stripes.h"
 #include "store/scylla/merge.h"
 #include "store/scylla/notes.h"
 #include "store/scylla/raw.h"
@@ -114,6 +115,18 @@ static bool has_stripe_counts(struct store_scylla *s, enum table table, struct e
 	       stripe_table_refresh(&s->stripe_table, err);
 }
 
+static bool has_stream_stripes(struct store_scylla *s, const struct event_row *key, struct err *err)
+{
+	return log_schedule(key->stream).len == 0 || stripe_table_refresh(&s->stripe_table, err);
+}
+
+static bool prepare_read(struct store_scylla *s, const struct store_query *q, struct err *err)
+{
+	if (q->table == TABLE_EVENT_LOG && q->n_equal > 0)
+		return has_stream_stripes(s, q->equal, err);
+	return has_stripe_counts(s, q->table, err);
+}
+
 static bool prepare_write(struct store_scylla *s, enum table table, struct err *err)
 {
 	if (table != TABLE_DENY_LIST)
@@ -136,7 +149,7 @@ static bool scylla_read(struct store_backend *b, const struct store_query *q, st
 
 	if (q->among)
 		return answered(among_read(&s->source, &what, err), err);
-	return answered(has_stripe_counts(s, q->table, err) && may_be_there(s, q, &may, err) &&
+	return answered(prepare_read(s, q, err) && may_be_there(s, q, &may, err) &&
 				(!may || merge_read(&s->source, &what, err)),
 			err);
 }
@@ -329,7 +342,7 @@ static bool read_in_flight(struct flight *f, const struct store_reading *what, s
 	struct reading r;
 	struct cql_call call;
 
-	if (!has_stripe_counts(f->store, what->query->table, err))
+	if (!prepare_read(f->store, what->query, err))
 		return false;
 	if (!merge_is_needless(&f->store->source, what, &r))
 		return merge_read(&f->store->source, what, err);
@@ -535,6 +548,46 @@ static const struct store_write *by_partition(struct flight *f, const struct sto
 	return sorted;
 }
 
+/* Deletes a record of event_log from every stripe that may hold it. */
+static bool delete_copies(struct store_scylla *s, const struct store_write *w, struct arena *mem,
+			  struct err *err)
+{
+	const struct table_schema *schema = table_schema(w->table);
+	const struct layout_statement what = statement_for(w, false);
+	const struct log_copies copies = log_copies_of(s->statements.stripes, w->row);
+	const int64_t token = layout_tokens(w->table, w->row, schema->n_key).first;
+	const struct cql_call call = { .idempotent = true,
+				       .timestamp_us = w->version ? (int64_t)w->version : date(s) };
+
+	for (size_t i = 0; i < copies.n; i++) {
+		struct cql_rows none;
+		VALUES v = { 0 };
+
+		values_add_place(&v, layout_in_stripe(w->table, token, copies.stripes[i]));
+		for (unsigned k = 0; k < schema->n_key; k++)
+			values_add_column(&v, &schema->columns[k], w->row);
+		if (!may_write(s, err) ||
+		    !statement_run(&s->statements, &what, &v, call, mem, &none, err))
+			return false;
+	}
+	return true;
+}
+
+/* An append does not wait for fresh stripe counts, because readers find it under an older count too. */
+static bool prepare_record(struct flight *f, const struct store_write *w, struct err *err)
+{
+	const struct event_row *record = w->row;
+	struct store_scylla *s = f->store;
+
+	if (w->kind == WRITE_DELETE && !has_stream_stripes(s, record, err))
+		return false;
+	if (log_stripe_count(s->statements.stripes, record->stream, INT64_MAX) == 1)
+		return true;
+	if (scylla_upgrade_finished(&s->backend, UPGRADE_FROM_SCHEMA_7))
+		stripes_enable_logs(s->statements.stripes);
+	return w->kind != WRITE_DELETE || delete_copies(s, w, f->mem, err);
+}
+
 /* Those from number `from` to before `to`.  Totals are left for the end. */
 static bool writes_in_flight(struct flight *f, const struct store_write *writes, size_t from,
 			     size_t to, struct additions *totals, struct err *err)
@@ -545,7 +598,9 @@ static bool writes_in_flight(struct flight *f, const struct store_write *writes,
 	if (n == 0)
 		return true;
 	for (size_t i = from; i < to; i++)
-		if (!prepare_write(f->store, writes[i].table, err))
+		if (writes[i].table == TABLE_EVENT_LOG
+			    ? !prepare_record(f, &writes[i], err)
+			    : !prepare_write(f->store, writes[i].table, err))
 			return false;
 	writes = by_partition(f, writes + from, n);
 	for (size_t i = 0; i < n; i += done) {
@@ -691,14 +746,22 @@ static bool scylla_drop(struct store_backend *b, enum table table, const void *f
 {
 	int64_t from = layout_tokens(table, first, n).first,
 		to = layout_tokens(table, end, n).first;
-	unsigned shards = layout_striping(table) == STRIPED_BY_SHARD ? SHARDS : 1;
+	struct store_scylla *s = scylla_of(b);
+	unsigned count = layout_striping(table) == STRIPED_BY_SHARD ? SHARDS : 1;
 
 	assert(layout_is_fixed(table, end, n - 1)); /* or a place would not go as a whole */
 	assert(layout_striping(table) != STRIPED_BY_OWNER);
-	for (unsigned shard = 0; from < to && shard < shards; shard++) {
-		uint8_t stripe = layout_shard_stripe(shard);
+	if (table == TABLE_EVENT_LOG) {
+		const struct event_row *key = first;
 
-		if (!drop_range(scylla_of(b), table, layout_in_stripe(table, from, stripe),
+		if (!has_stream_stripes(s, key, err))
+			return answered(false, err);
+		count = log_stripe_count(s->statements.stripes, key->stream, INT64_MAX);
+	}
+	for (unsigned i = 0; from < to && i < count; i++) {
+		uint8_t stripe = (uint8_t)(i * (STRIPES_MAX / count));
+
+		if (!drop_range(s, table, layout_in_stripe(table, from, stripe),
 				layout_in_stripe(table, to, stripe), err))
 			return answered(false, err);
 	}

@@ -1,8 +1,9 @@
 /*
  * stripe_table.h -- the stored stripe schedules of owners, and a process's copy of them.
  *
- * Only large owners have rows, so the table is one partition that each process reads whole once a
- * minute.  Rows are added by a lightweight transaction and read at serial consistency, so a step
+ * Only large owners and the audit log have rows, so the table is one partition that each process
+ * reads whole once a minute.
+ * Rows are added by a lightweight transaction and read at serial consistency, so a step
  * never appears after a reader has missed it.  A new step must take effect only when every process
  * knows it: STRIPE_DELAY_US covers the age of a copy and the clock skew that start-up allows.
  *

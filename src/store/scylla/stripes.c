@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "cql/token.h"
+#include "store/scylla/log_stripes.h"
 
 #define STEPS 8 /* counts of 2, 4, ... STRIPES_MAX */
 
@@ -16,6 +17,7 @@ struct schedule {
 
 struct stripes {
 	uint8_t key[SIPHASH_KEY_LEN];
+	_Atomic bool logs_enabled;
 	pthread_mutex_t mutex; /* guards all below */
 	struct arena *mem;
 	struct schedule *schedules; /* sorted by owner */
@@ -52,6 +54,11 @@ void stripes_free(struct stripes *s)
 void stripes_set_key(struct stripes *s, const uint8_t key[SIPHASH_KEY_LEN])
 {
 	memcpy(s->key, key, sizeof(s->key));
+}
+
+void stripes_enable_logs(struct stripes *s)
+{
+	s->logs_enabled = true;
 }
 
 /* Returns NULL if the owner has no schedule; *at is then where it would be inserted. */
@@ -138,12 +145,16 @@ uint16_t stripes_next_writer(struct stripes *s, struct slice owner, uint16_t wri
 	return (uint16_t)(writer | slot << TOTAL_WRITER_BITS);
 }
 
-static uint8_t stripe_of_id(struct stripes *s, struct slice owner, const struct ulid *id)
+uint8_t stripes_of_id(const struct ulid *id, unsigned count)
 {
-	unsigned count = stripes_at(s, owner, ulid_ms(id)).count;
 	uint64_t hash = (uint64_t)cql_token(SLICE_OF(id->bytes, sizeof(id->bytes)));
 
 	return (uint8_t)(hash >> 56 & ~(STRIPES_MAX / count - 1));
+}
+
+static uint8_t stripe_of_pin(struct stripes *s, struct slice owner, const struct ulid *id)
+{
+	return stripes_of_id(id, stripes_at(s, owner, ulid_ms(id)).count);
 }
 
 static uint8_t stripe_of_cid(const struct stripes *s, struct slice cid)
@@ -161,9 +172,11 @@ uint8_t stripes_of_row(struct stripes *s, enum table table, const void *row)
 	if (table == TABLE_PIN_TTL_QUEUE)
 		return stripe_of_cid(s, ((const struct ttl_row *)row)->cid);
 	if (table == TABLE_OWNER_PINS)
-		return stripe_of_id(s, pin->owner, &pin->request_id);
+		return stripe_of_pin(s, pin->owner, &pin->request_id);
 	if (table == TABLE_TAGS_INDEX)
-		return stripe_of_id(s, tag->owner, &tag->request_id);
+		return stripe_of_pin(s, tag->owner, &tag->request_id);
+	if (table == TABLE_EVENT_LOG)
+		return s->logs_enabled ? log_copies_of(s, row).stripes[0] : 0;
 	return layout_key_stripe(table, row);
 }
 

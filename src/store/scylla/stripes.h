@@ -8,6 +8,7 @@
  *	pins_by_peer            64 stripes, likewise
  *	owner_pins, tags_index  the owner's count at the time of the request id, by a hash of the id
  *	owner_totals            the owner's count but at most 64, in turn
+ *	event_log               see log_stripes.h
  *
  * An owner starts with one stripe.  Its schedule only gains entries "n stripes from this time on",
  * so a row never moves.  stripe_table.h stores the schedules.
@@ -35,6 +36,9 @@ DEFINE_CLEANUP(struct stripes, stripes_free)
 /* Sets the key that gives CIDs their shard.  Call it before other threads use `s`. */
 void stripes_set_key(struct stripes *s, const uint8_t key[SIPHASH_KEY_LEN]);
 
+/* Has records of event_log written to their stripes from now on.  Servers of schema 7 read only stripe 0. */
+void stripes_enable_logs(struct stripes *s);
+
 struct stripe_step {
 	unsigned count;  /* a power of two, at most STRIPES_MAX */
 	int64_t from_ms; /* applies to request ids from this time on */
@@ -50,6 +54,9 @@ struct stripe_step stripes_at(struct stripes *s, struct slice owner, int64_t ms)
  * stripe 0, where the listing of owners finds it. */
 uint16_t stripes_next_writer(struct stripes *s, struct slice owner, uint16_t writer,
 			     int64_t now_ms);
+
+/* The stripe of an id in a set of `count`. */
+uint8_t stripes_of_id(const struct ulid *id, unsigned count);
 
 /* The stripe of a row whose first layout_stripe_columns() are set. */
 uint8_t stripes_of_row(struct stripes *s, enum table table, const void *row);
