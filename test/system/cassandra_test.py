@@ -413,6 +413,9 @@ class RealNodes(Contracts):
     def test_contract_of_stripes(self):
         self.keeps_contract("stripes")
 
+    def test_contract_of_striped_logs(self):
+        self.keeps_contract("log_stripes")
+
     def test_several_make_the_tables_at_once(self):
         makers = [subprocess.Popen(self.command("at_once", "schema", "apply")) for _ in range(3)]
         for maker in makers:

@@ -48,6 +48,11 @@ test('scylla_ranges', executable('scylla_ranges_test', 'scylla_ranges_test.c',
 store_stripes = executable('store_stripes_contract', 'store_stripes_contract.c', dependencies: store_fixture)
 store_contracts += store_stripes
 test('store_stripes/scylla', store_stripes, args: 'scylla', env: fakescylla, suite: ['contract', 'cql', 'no-tsan'], timeout: 120)
+log_stripes = executable('store_log_stripes_contract', 'store_log_stripes_contract.c', 'written_ranges.c', dependencies: store_fixture)
+store_contracts += log_stripes
+test('store_log_stripes/scylla', log_stripes, args: 'scylla', env: fakescylla, suite: ['contract', 'cql', 'no-tsan'], timeout: 120)
+test('scylla_logs', executable('scylla_logs_test', 'scylla_logs_test.c', 'written_ranges.c', dependencies: [store_fixture, service]),
+  env: fakescylla, suite: ['contract', 'cql', 'no-tsan', 'more'], timeout: 300)
 test('scylla_stripes', executable('scylla_stripes_test', 'scylla_stripes_test.c',
   dependencies: [store, store_scylla, fake_scylla, cmocka]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
 scylla_deleted = executable('scylla_deleted_test', 'scylla_deleted_test.c',

@@ -10,7 +10,7 @@
 #include "store/scylla/tables.h"
 #include "store_fixture.h"
 
-#define KEYSPACE "pinfold_test_contract"
+#define KEYSPACE REAL_KEYSPACE
 
 #define TABLES     (TABLE_COUNT + 1) /* the last one is STRIPE_TABLE */
 #define ALL_TABLES ((INT64_C(1) << TABLES) - 1)

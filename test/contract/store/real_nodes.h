@@ -9,6 +9,8 @@
 
 #include "store/store_ops.h"
 
+#define REAL_KEYSPACE "pinfold_test_contract"
+
 /* It takes seconds to make the tables, so they stay.  Each test empties those that were written. */
 void real_nodes_empty(void);
 /* On those tables; the caller closes it. */
