@@ -14,11 +14,23 @@ int64_t sweep_pause_us(const struct sweep_work *work, struct sweep_pace pace)
 	return us > pace.pause_us ? us : pace.pause_us;
 }
 
+static struct sweep_work settled_step(unsigned index_share)
+{
+	return (struct sweep_work){ .pages = 1,
+				    .checked = SWEEP_CIDS / index_share,
+				    .orphans = sweep_orphans(SWEEP_CIDS, index_share) };
+}
+
+uint64_t sweep_budget_for(double cids, unsigned index_share, double seconds)
+{
+	const struct sweep_work step = settled_step(index_share);
+
+	return (uint64_t)(cids / SWEEP_CIDS * (double)sweep_requests(&step) / seconds) + 1;
+}
+
 double sweep_seconds(double cids, unsigned index_share, struct sweep_pace pace)
 {
-	const struct sweep_work step = { .pages = 1,
-					 .checked = SWEEP_CIDS / index_share,
-					 .orphans = sweep_orphans(SWEEP_CIDS, index_share) };
+	const struct sweep_work step = settled_step(index_share);
 
 	return cids / SWEEP_CIDS * (double)sweep_pause_us(&step, pace) / US_PER_S;
 }

@@ -33,6 +33,9 @@ static inline size_t sweep_orphans(size_t cids, unsigned index_share)
 /* The seconds that one server pauses in a sweep of so many settled CIDs. */
 double sweep_seconds(double cids, unsigned index_share, struct sweep_pace pace);
 
+/* The budget with which such a sweep pauses for at most `seconds`, if it has no other pause. */
+uint64_t sweep_budget_for(double cids, unsigned index_share, double seconds);
+
 #define INVENTORY_PINS 4000000 /* Kubo takes about 150 s to list so many */
 
 /* The pause after an inventory of a node: `interval_us`, or in proportion for more than INVENTORY_PINS. */

@@ -27,6 +27,16 @@ static void a_sweep_that_checks_every_cid_takes_longer(void **state UNUSED)
 	assert_int_equal((int)sweep_seconds(256000, 1, pace), 334);
 }
 
+static void the_budget_for_a_duration_gives_that_duration(void **state UNUSED)
+{
+	for (uint64_t cids = 4000000000; cids < 1000000000000; cids *= 3) {
+		const struct sweep_pace pace = { .budget = sweep_budget_for((double)cids, 64,
+									    600000) };
+
+		assert_in_range((uint64_t)sweep_seconds((double)cids, 64, pace), 594000, 600000);
+	}
+}
+
 static void a_large_node_is_listed_less_often(void **state UNUSED)
 {
 	assert_int_equal(inventory_pause_us(US_PER_H, 0), US_PER_H);
@@ -39,6 +49,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_pause_keeps_a_step_within_the_budget),
 		cmocka_unit_test(a_sweep_that_checks_every_cid_takes_longer),
+		cmocka_unit_test(the_budget_for_a_duration_gives_that_duration),
 		cmocka_unit_test(a_large_node_is_listed_less_often),
 	};
 

@@ -394,6 +394,14 @@ class Pins(Case):
             self.assertIn(said, self.run_it(*args, code=2).stderr)
         self.assertEqual(self.fake.calls, [])
 
+    def test_the_model_flags_nothing_at_a_trillion_pins(self):
+        for owners, share, usage_sets in (("1", "100", 1024), ("1e6", "10", 1024), ("1e6", "0", 4)):
+            load = ("--pins", "1e12", "--peers", "10000", "--owners", owners, "--largest-owner", share)
+            tables = {t["table"]: t for t in json.loads(self.run_it("model", *load, "--json").stdout)["tables"]}
+            self.assertEqual([name for name, t in tables.items() if t["too_large"] or t["too_near"]], [])
+            sets = [tables[f"event_log/{stream}"]["replica_sets"] for stream in ("audit", "usage", "removed")]
+            self.assertEqual(sets, [1024, usage_sets, usage_sets])
+
     def test_the_model_marks_what_is_too_much(self):
         model = lambda *args: json.loads(self.run_it("model", *args, "--json").stdout)
         little, much = model("--pins", "1e4", "--owners", "10"), model("--pins", "1e12", "--kept", "100d", "--disk", "4TB")
@@ -405,6 +413,9 @@ class Pins(Case):
         shown = self.run_it("model", "--pins", "1e12").stdout
         self.assertIn("162 M  more to import 11.6 M pins per second\n", shown)
         self.assertIn("A sweep by 3 servers takes at least 301 days", shown)
+        self.assertIn("For a week, set planner.sweep_pause to 0s and planner.sweep_budget to 133481.", shown)
+        self.assertNotIn("week", self.run_it("model").stdout)
+        self.assertIn("No setting brings it to a week", self.run_it("model", "--pins", "1e15").stdout)
         self.assertRegex(shown, r"\npins_by_peer .* large\n")
         self.assertIn("\npins_by_peer supports only ", shown)
         for option, value in (("--pins", "0"), ("--pins", "0x10"), ("--expiring", "101"), ("--disk", "big"), ("--kept", "1h")):

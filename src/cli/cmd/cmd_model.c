@@ -1,4 +1,5 @@
 /* cmd_model.c -- `pinfold model`: how large the tables of a store in a cluster get, and how busy. */
+#include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -88,18 +89,33 @@ static const char *mark_of(const struct capacity_table *t)
 	return t->too_near ? "near" : "";
 }
 
-/* With the default options. */
-static double sweep_duration(const struct capacity_load *load, struct arena *mem)
+#define WEEK_S     (7 * 86400)
+#define BUDGET_MAX 10000000 /* of planner.sweep_budget */
+
+struct sweep_estimate {
+	double seconds; /* with the default options */
+	uint64_t
+		week_budget; /* the planner.sweep_budget for a week; 0: the option cannot be so high */
+};
+
+static struct sweep_estimate sweep_estimate_of(const struct capacity_load *load, struct arena *mem)
 {
+	const double cids = load->pins / load->servers;
 	struct config_result defaults = { 0 };
 	const struct config *c = &defaults.config;
+	struct sweep_pace pace;
+	unsigned index_share;
+	uint64_t budget;
 	struct err err;
 
 	if (!config_load(&(struct config_input){ 0 }, mem, &defaults, &err))
-		return 0;
-	return sweep_seconds(load->pins / load->servers, (unsigned)c->planner.index_share,
-			     (struct sweep_pace){ c->planner.pace_us,
-						  (uint64_t)c->planner.sweep_budget });
+		return (struct sweep_estimate){ 0 };
+	index_share = (unsigned)c->planner.index_share;
+	pace = (struct sweep_pace){ .pause_us = c->planner.pace_us,
+				    .budget = (uint64_t)c->planner.sweep_budget };
+	budget = sweep_budget_for(cids, index_share, WEEK_S);
+	return (struct sweep_estimate){ .seconds = sweep_seconds(cids, index_share, pace),
+					.week_budget = budget <= BUDGET_MAX ? budget : 0 };
 }
 
 /* Without --rate, everything is imported in a day. */
@@ -156,6 +172,8 @@ static void print_model(const struct capacity_load *load, const struct capacity 
 		json_key_u64(&w, "bytes", (uint64_t)t->bytes);
 		json_key_u64(&w, "nodes", (uint64_t)nodes_for(load, t->bytes));
 		json_key_u64(&w, "on_one_node_bytes", (uint64_t)t->beside_bytes);
+		if (t->replica_sets > 0)
+			json_key_u64(&w, "replica_sets", (uint64_t)t->replica_sets);
 		json_key_bool(&w, "too_large", t->too_large);
 		json_key_bool(&w, "too_near", t->too_near);
 		if (t->bearable < 1)
@@ -209,6 +227,36 @@ static void print_tables(const struct capacity_load *load, const struct capacity
 	table_print(table);
 }
 
+static void print_replica_sets(const struct capacity *c, struct arena *mem)
+{
+	printf("\nReplica sets that can share the writes of the largest owner:\n");
+	for (const struct capacity_table *t = c->tables; t < c->tables + c->n; t++)
+		if (t->replica_sets > 0)
+			printf("  %7s  %s\n",
+			       t->replica_sets < CAPACITY_RANGES ? count_text(t->replica_sets, mem)
+								 : "all",
+			       t->name);
+}
+
+static void print_sweep(const struct capacity_load *load, struct arena *mem)
+{
+	const struct sweep_estimate sweep = sweep_estimate_of(load, mem);
+
+	printf("\nA sweep by %.0f server%s takes at least %s with the default options.\n",
+	       load->servers, load->servers > 1 ? "s" : "", span_text(sweep.seconds, mem));
+	if (sweep.seconds <= WEEK_S)
+		return;
+	if (sweep.week_budget == 0) {
+		printf("No setting brings it to a week with this number of servers.\n");
+		return;
+	}
+	printf("For a week, set planner.sweep_pause to 0s and planner.sweep_budget to %" PRIu64
+	       ".\n",
+	       sweep.week_budget);
+	printf("Each server must then check %s CIDs per second; add servers if it is slower.\n",
+	       count_text(load->pins / load->servers / WEEK_S, mem));
+}
+
 static void print_rates(const struct capacity_load *load, struct arena *mem)
 {
 	const struct request_load requests = request_load_of(load);
@@ -252,14 +300,13 @@ enum exit_code cmd_model(struct invocation *in)
 		return code;
 	capacity_of(&load, &c);
 	if (is_given(in, "json")) {
-		print_model(&load, &c, sweep_duration(&load, in->mem));
+		print_model(&load, &c, sweep_estimate_of(&load, in->mem).seconds);
 		return EXIT_DONE;
 	}
 	print_tables(&load, &c, in->mem);
+	print_replica_sets(&c, in->mem);
 	print_rates(&load, in->mem);
-	printf("\nA sweep by %.0f server%s takes at least %s with the default options.\n",
-	       load.servers, load.servers > 1 ? "s" : "",
-	       span_text(sweep_duration(&load, in->mem), in->mem));
+	print_sweep(&load, in->mem);
 	print_remedies(&c, in->mem);
 	return EXIT_DONE;
 }

@@ -4,18 +4,21 @@
 #include <math.h>
 
 #include "base/clock.h"
-#include "store/scylla/stripes.h"
+#include "store/scylla/log_stripes.h"
 #include "store/scylla/tables.h"
 
-#define KEYS_MAX     7
-#define BUCKETS      (1U << BUCKET_BITS)
-#define OP_DAYS      7   /* an idempotency key is kept (service/op_log.h) */
-#define WRITERS      3   /* processes that change pins: each has totals of its own */
-#define STATES       3   /* of an owner's pins, one day with another */
-#define AUDIT_DAYS   400 /* the default of audit.retention */
-#define AUDIT_CHAINS 16  /* its shards */
-#define USAGE_CHAINS 4
-#define NEAR         0x1p48 /* of 2^64 tokens: clusters are divided into some 2^16 ranges */
+#define KEYS_MAX       7
+#define BUCKETS        (1U << BUCKET_BITS)
+#define OP_DAYS        7   /* an idempotency key is kept (service/op_log.h) */
+#define WRITERS        3   /* processes that change pins: each has totals of its own */
+#define STATES         3   /* of an owner's pins, one day with another */
+#define AUDIT_DAYS     400 /* the default of audit.retention */
+#define AUDIT_CHAINS   16  /* its shards */
+#define USAGE_CHAINS   4
+#define REMOVED_SHARDS 4
+#define REMOVED_DAYS   30     /* the default of owner.keep_removed */
+#define REMOVED_MAX    100000 /* of one owner, after each daily trim */
+#define NEAR           0x1p48 /* of 2^64 tokens: clusters are divided into some 2^16 ranges */
 
 /* On disk a value has one byte beside its own where the encoder has four.  A row has its time and
  * its length, a partition its key and that again in the index.  Of Cassandra's BIG format. */
@@ -74,6 +77,10 @@ static const struct event_row usage_event = { .stream = SLICE_LIT("usage/custome
 					      .at = DAY * US_PER_DAY + US_PER_H / 2,
 					      .subject = OWNER,
 					      .body = { answer, 73 } };
+static const struct event_row removed_pin = { .stream = SLICE_LIT("removed/customer-000001"),
+					      .hour = 24 * DAY,
+					      .at = DAY * US_PER_DAY + US_PER_H / 2,
+					      .body = { answer, 350 } };
 static const struct document document = { .kind = SLICE_LIT("usage"),
 					  .scope = OWNER,
 					  .key = SLICE_LIT("2026-11-23"),
@@ -150,7 +157,8 @@ struct shape {
 	double stripes, most_stripes;
 	/* Rows that arrive in one partition's span of time at the peak rate, before striping. */
 	double burst;
-	const char *name; /* of a part of the table; NULL: the whole */
+	const char *name;    /* of a part of the table; NULL: the whole */
+	double replica_sets; /* as in struct capacity_table */
 };
 
 /* The highest of `n` Poisson numbers with that mean is rarely above it, by Bernstein's bound. */
@@ -174,6 +182,7 @@ static void measure(const struct shape *s, const struct capacity_load *load,
 	double bytes = 0, a_row, places = 1, share = 1, beside = 0, most;
 
 	*out = (struct capacity_table){ .name = s->name ? s->name : table_schema(s->table)->name,
+					.replica_sets = fmin(s->replica_sets, CAPACITY_RANGES),
 					.remedy = s->remedy };
 	for (size_t i = 0; i < ARRAY_LEN(s->rows) && s->rows[i].typical; i++) {
 		out->rows += s->rows[i].n;
@@ -216,7 +225,7 @@ static void measure(const struct shape *s, const struct capacity_load *load,
 #define FEWER_PINS   "spread the pins of the largest owner over several owners"
 #define OTHER_QUEUE  "a layout with more than 64 shards"
 
-void capacity_of(const struct capacity_load *l, struct capacity *out)
+static void measure_all(const struct capacity_load *l, double audit_stripes, struct capacity *out)
 {
 	const double days = fmax(l->kept_days, 1), pins = l->pins, changes = 2 * l->rate;
 	const double owner_days = fmin(l->owners * days, pins), ops = OP_DAYS * pins / days;
@@ -241,22 +250,28 @@ void capacity_of(const struct capacity_load *l, struct capacity *out)
 	const double audited = 2 * pins / days * AUDIT_DAYS, weeks = ceil(AUDIT_DAYS / 7.0);
 	const struct values of_week = { 7 * 24, 1.0 / (7 * 24) }, minutes = { 60, 1.0 / 60 };
 	const struct values audit_hour = { 24 * AUDIT_DAYS, 1.0 / (24 * AUDIT_DAYS) };
+	const double removed_days = fmin(REMOVED_DAYS, 1 + l->owners * REMOVED_MAX / (pins / days));
+	const struct values removed_hour = { .n = 24 * removed_days,
+					     .most = 1 / (24 * removed_days) };
 	const struct shape shapes[] = {
 		{ TABLE_PINS_BY_CID,
 		  { { &creation, pins }, { &revision, pins } },
 		  { bucket, one },
 		  2,
-		  MORE_BUCKETS },
+		  MORE_BUCKETS,
+		  .replica_sets = CAPACITY_RANGES },
 		{ TABLE_PLACEMENTS_BY_CID, /* one row more dates the others */
 		  { { &copy, pins * (l->replicas + 1) } },
 		  { bucket },
 		  l->replicas + 1,
-		  MORE_BUCKETS },
+		  MORE_BUCKETS,
+		  .replica_sets = CAPACITY_RANGES },
 		{ TABLE_PINS_BY_PEER,
 		  { { &peer_pin, pins * l->replicas } },
 		  { peer, peer_bucket },
 		  1,
-		  "add Kubo nodes, so that each holds fewer pins" },
+		  "add Kubo nodes, so that each holds fewer pins",
+		  .replica_sets = l->peers * SHARDS },
 		{ TABLE_OWNER_PINS,
 		  { { &owner_pin, pins } },
 		  { owner, day, one, of_day },
@@ -264,7 +279,8 @@ void capacity_of(const struct capacity_load *l, struct capacity *out)
 		  FEWER_PINS,
 		  stripes,
 		  most_stripes,
-		  burst },
+		  burst,
+		  .replica_sets = most_stripes },
 		{ TABLE_TAGS_INDEX,
 		  { { &tagged, pins }, { &named, pins } },
 		  { owner, tag, day, of_day },
@@ -272,14 +288,16 @@ void capacity_of(const struct capacity_load *l, struct capacity *out)
 		  FEWER_PINS,
 		  stripes,
 		  most_stripes,
-		  burst },
+		  burst,
+		  .replica_sets = most_stripes },
 		{ TABLE_OWNER_TOTALS,
 		  { { &total, l->owners * WRITERS * STATES * fmin(stripes, SHARDS) } },
 		  { name, { WRITERS, 1.0 / WRITERS }, { STATES, 1.0 / STATES } },
 		  0,
 		  "",
 		  fmin(stripes, SHARDS),
-		  fmin(stripes, SHARDS) },
+		  fmin(stripes, SHARDS),
+		  .replica_sets = fmin(most_stripes, SHARDS) },
 		{ TABLE_OWNERS, { { &owner_row, l->owners } }, { name }, 0, "" },
 		{ TABLE_PIN_TTL_QUEUE,
 		  { { &expiry, pins * l->expiring } },
@@ -287,32 +305,57 @@ void capacity_of(const struct capacity_load *l, struct capacity *out)
 		  0,
 		  OTHER_QUEUE,
 		  SHARDS,
-		  SHARDS },
+		  SHARDS,
+		  .replica_sets = SHARDS },
 		{ TABLE_WAKE,
 		  { { &wake, grace * changes } },
 		  { minute, one, of_minute },
 		  0,
 		  OTHER_QUEUE,
 		  SHARDS,
-		  SHARDS },
+		  SHARDS,
+		  .replica_sets = SHARDS },
 		{ TABLE_PEER_OPEN,
 		  { { &open_copy, grace * changes * l->replicas } },
 		  { peer, one, one, digests },
 		  0,
-		  "add Kubo nodes" },
-		{ TABLE_OP_DEDUP, { { &op, ops } }, { owner, op_id }, 0, "" },
+		  "add Kubo nodes",
+		  .replica_sets = l->peers },
+		{ TABLE_OP_DEDUP,
+		  { { &op, ops } },
+		  { owner, op_id },
+		  0,
+		  "",
+		  .replica_sets = CAPACITY_RANGES },
 		{ TABLE_EVENT_LOG,
 		  { { &audit_record, audited } },
 		  { { weeks, 1 / weeks }, { AUDIT_CHAINS, 1.0 / AUDIT_CHAINS }, of_week, minutes },
 		  0,
-		  "set audit.level to off, or divide the pins among several keyspaces",
-		  .name = "event_log/audit" },
+		  "use more database nodes or, with more than 128, several keyspaces",
+		  .stripes = audit_stripes,
+		  .most_stripes = audit_stripes,
+		  .name = "event_log/audit",
+		  .replica_sets = AUDIT_CHAINS * audit_stripes },
 		{ TABLE_EVENT_LOG,
 		  { { &usage_event, audited } },
 		  { owner, { USAGE_CHAINS, 1.0 / USAGE_CHAINS }, audit_hour, minutes },
 		  0,
 		  FEWER_PINS,
-		  .name = "event_log/usage" },
+		  .stripes = stripes,
+		  .most_stripes = most_stripes,
+		  .name = "event_log/usage",
+		  .replica_sets = USAGE_CHAINS * most_stripes },
+		{ .table = TABLE_EVENT_LOG,
+		  .rows = { { &removed_pin, pins / days * removed_days } },
+		  .keys = { owner,
+			    { REMOVED_SHARDS, 1.0 / REMOVED_SHARDS },
+			    removed_hour,
+			    minutes },
+		  .remedy = FEWER_PINS,
+		  .stripes = stripes,
+		  .most_stripes = most_stripes,
+		  .name = "event_log/removed",
+		  .replica_sets = REMOVED_SHARDS * most_stripes },
 		{ TABLE_DOCUMENTS, /* mostly the usage of each day */
 		  { { &document, fmin(l->owners * AUDIT_DAYS, audited) } },
 		  { one, name },
@@ -331,4 +374,11 @@ void capacity_of(const struct capacity_load *l, struct capacity *out)
 	for (int table = 0; table < TABLE_COUNT; table++)
 		assert(covered[table] != stays_small[table]);
 	out->nodes = fmax(ceil(out->bytes / l->node_bytes), l->nodes_a_row);
+}
+
+/* The stripes of the audit log depend on the number of nodes, which hardly depends on them. */
+void capacity_of(const struct capacity_load *load, struct capacity *out)
+{
+	measure_all(load, 1, out);
+	measure_all(load, log_audit_stripes((uint64_t)fmin(out->nodes, UINT32_MAX)), out);
 }

@@ -8,7 +8,8 @@
  *
  * Every pin has a name of its own, a tag that all pins of its owner have, and an idempotency key;
  * nobody else asks for its CID.  Peers hold equal shares, and so do days and hours.  Owners have
- * the stripes that their size gives them by default.  Sizes are before compression.  Tables that
+ * the stripes that their size gives them by default, and the audit log those of the nodes that the
+ * tables need.  Sizes are before compression.  Tables that
  * stay small whatever is pinned are left out; any other table of the schema must have a shape.
  *
  * 2,000 pins on a node of Cassandra 5.0.9 had as many rows in each table as the model says, of a
@@ -38,6 +39,7 @@ struct capacity_load {
 };
 
 #define CAPACITY_TABLES_MAX 16
+#define CAPACITY_RANGES     65536 /* of tokens, into which a large cluster is divided */
 
 struct capacity_table {
 	const char *name;                 /* static */
@@ -48,6 +50,9 @@ struct capacity_table {
 	double beside_bytes; /* lie so near each other that each node has all or none */
 	bool too_large;      /* the largest partition */
 	bool too_near;       /* no node has room for what lies beside each other */
+	/* The most replica sets that share the writes for the largest owner's pins at one moment, however large
+	 * the cluster is.  CAPACITY_RANGES: all.  0: pins do not write to the table. */
+	double replica_sets;
 	/* Of all numbers of the load: so much of them this table can take.  1: all. */
 	double bearable;
 	const char *remedy; /* what helps if that is less; static */

@@ -101,12 +101,10 @@ static void what_the_layout_does_not_bear_is_marked(void **state UNUSED)
 		{ 1e6, 10, 1e3, "", "" },
 		{ 1e9, 300, 1e5, "", "" },
 		{ 2e10, 1e3, 1e5, "", "" },
-		{ 1e12, 1e4, 1e6, "event_log/audit event_log/usage ",
-		  "event_log/audit event_log/usage " },
-		{ 1e12, 1e4, 1, "event_log/audit event_log/usage ",
-		  "event_log/audit event_log/usage " },
-		{ 1e13, 1e5, 1e6, "pins_by_cid placements_by_cid event_log/audit event_log/usage ",
-		  "pin_ttl_queue event_log/audit event_log/usage " },
+		{ 1e12, 1e4, 1e6, "", "" },
+		{ 1e12, 1e4, 1, "", "event_log/usage " },
+		{ 1e13, 1e5, 1e6, "pins_by_cid placements_by_cid event_log/audit ",
+		  "pin_ttl_queue event_log/usage " },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

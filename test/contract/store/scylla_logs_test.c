@@ -9,6 +9,7 @@
 #include "service/audit/chains.h"
 #include "service/billing/rollups.h"
 #include "service/removals.h"
+#include "store/scylla/capacity.h"
 #include "store/scylla/notes.h"
 #include "store/scylla/store_scylla.h"
 #include "store/scylla/stripe_table.h"
@@ -255,11 +256,76 @@ static void a_page_within_a_busy_minute_takes_two_requests_for_each_stripe(void 
 	assert_int_equal(requests(fx) - before, 2 * STRIPES);
 }
 
+#define PINS  600
+#define PEERS 2
+
+/* A pin with a tag, an expiry and an idempotency key, of which one copy is still being fetched. */
+static void write_new_pin(struct fixture *fx, unsigned n)
+{
+	struct slice tag = SLICE_LIT("backup");
+	const struct slice cid = cid_no(fx, n);
+	const struct wake wake = { .due_at = fx->clock.now_us + US_PER_MIN };
+	const struct op_dedup op = { .owner = SLICE_LIT(OWNER),
+				     .op_id = slice_str(arena_printf(fx->mem, "%u", n)),
+				     .state = OP_DONE };
+	struct err err;
+
+	MUST(store_swap_row(fx->store, TABLE_OP_DEDUP, NULL, &op, &(bool){ false }, &err));
+	create_pin(fx, cid,
+		   &(struct wish){ .owner = OWNER,
+				   .tags = { .at = &tag, .n = 1 },
+				   .expires_at = START_US + US_PER_DAY });
+	change(fx, cid, &(struct cid_change){ .wake = &wake, .n_wake = 1 });
+	place_copy(fx, cid, 1 + n % PEERS, true, COPY_PINNED);
+	place_copy(fx, cid, 1 + (n + 1) % PEERS, true, COPY_PINNING);
+	fx->clock.now_us += US_PER_MS;
+}
+
+static void the_model_agrees_with_the_tokens_of_written_rows(void **state)
+{
+	struct capacity_load load = { .pins = STRIPES * STRIPE_PINS,
+				      .peers = PEERS,
+				      .owners = 1,
+				      .largest_owner = 1,
+				      .replicas = PEERS,
+				      .kept_days = 10,
+				      .expiring = 1,
+				      .nodes_a_row = 3,
+				      .node_bytes = 1 };
+	const double pins_per_minute = load.pins / load.kept_days / (24 * 60);
+	struct fixture *fx = *state;
+	struct capacity model;
+
+	capacity_of(&load, &model);
+	load.node_bytes = model.bytes / NODES;
+	capacity_of(&load, &model);
+	assert_int_equal(model.nodes, NODES);
+	write_audit_records_for_an_hour(fx);
+	pin_and_remove(fx, OWNER, 100);
+	for (unsigned n = 0; n < PINS; n++)
+		write_new_pin(fx, n);
+	for (const struct capacity_table *t = model.tables; t < model.tables + model.n; t++) {
+		const unsigned ranges = written_ranges(fx, t->name);
+		const double records_per_pin = strstr(t->name, "removed") ? 1 : 2;
+
+		print_message("%s: %u ranges, modelled %.0f\n", t->name, ranges, t->replica_sets);
+		if (t->replica_sets == CAPACITY_RANGES)
+			assert_true(ranges > 0.95 * PINS);
+		else
+			assert_int_equal(ranges, t->replica_sets);
+		if (strstr(t->name, "event_log")) /* a partition is one minute of a range */
+			assert_in_range(100 * t->largest_rows * ranges /
+						(records_per_pin * pins_per_minute),
+					98, 102);
+	}
+}
+
 #define CASE(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		CASE(the_model_agrees_with_the_tokens_of_written_rows),
 		CASE(no_log_is_striped_until_the_upgrade_is_finished),
 		CASE(a_server_that_has_not_seen_the_upgrade_finish_can_mark_a_pin_as_restored),
 		CASE(the_audit_log_grows_after_the_delay_whatever_the_servers_clock_says),
