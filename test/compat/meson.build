@@ -27,6 +27,8 @@ foreach name, class : {'rolling': 'Rolling', 'rolling_eafb001b': 'FromSchema6'}
   test('compat/' + name, test_python, args: [files('rolling_test.py'), class], depends: pinfold, env: compat_env,
     suite: ['system', 'once', 'full'], timeout: 900, priority: 20)
 endforeach
+test('compat/striped_logs', test_python, args: files('striped_logs_test.py'), env: compat_env,
+  depends: [pinfold, fake_kubo_server, skew_clock, our_client], suite: ['system', 'once', 'full'], timeout: 900)
 test('compat/stray', test_python, args: files('stray_test.py'), depends: pinfold, env: compat_env,
   suite: ['system', 'once', 'full'], timeout: 900)
 foreach name, t : {
