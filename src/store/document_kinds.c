@@ -13,242 +13,7 @@
 #include "records/transfer_record.h"
 #include "records/unbilled_record.h"
 #include "records/webhook_record.h"
-
-/* The tables here only describe fields.  The other kinds have the table that their codec uses. */
-
-static const struct field no_fields[] = { { NULL } };
-
-static const struct field grant_fields[] = {
-	{ "roles", "The names of the roles." },
-	{ NULL },
-};
-
-static const struct field default_owner_fields[] = {
-	{ "owner", "The owner that a sign-in acts for unless it names one." },
-	{ NULL },
-};
-
-static const struct field policy_fields[] = {
-	{ "rules", "The rules, each with `id`, `actions`, `when` and `require`." },
-	{ "max_replicas", "The highest replica count of a pin." },
-	{ "max_ttl", "The longest lifetime of a pin." },
-	{ "max_priority", "The highest priority of a pin." },
-	{ "allow_cids", "The CIDs that may be pinned." },
-	{ "allow_zones", "The zones that a pin may name." },
-	{ "allow_networks", "The networks from which calls are accepted." },
-	{ NULL },
-};
-
-static const struct field session_fields[] = {
-	{ "id", "The session id; in a link, that of the session that created it, if any." },
-	{ "hash", "The SHA-256 of the secret, in hex." },
-	{ "subject", "Who signed in." },
-	{ "owner", "The default owner." },
-	{ "key_id", "The API key that was used to sign in, if any." },
-	{ "method", "How the subject authenticated, as an `enum auth_method`." },
-	{ "roles", "The roles that the credential carried for the default owner, as a bit set." },
-	{ "global_roles", "The roles that it carried for all owners, as a bit set." },
-	{ "scopes", "The scopes of the API key, as a bit set." },
-	{ "needs_mfa", "Whether a second factor is required." },
-	{ "mfa_at", "The time of the last second factor, or 0." },
-	{ "created_at", "The time of creation." },
-	{ "expires_at", "The time at which the credential expires." },
-	{ "parent", "The id of the session that it was made from, if any." },
-	{ "issued_at", "The time at which its access token was issued, or its subject signed in." },
-	{ "key_rotation",
-	  "The end of the key's last overlap at that time, or -1 for its old secret." },
-	{ "key_secret", "A fingerprint of the stored hash of the secret that was used." },
-	{ "replaced", "True if it can no longer be used, but its descendants can." },
-	{ NULL },
-};
-
-static const struct field revocation_fields[] = {
-	{ "before", "Access tokens and sessions from before this time are refused." },
-	{ NULL },
-};
-
-static const struct field totp_fields[] = {
-	{ "secret", "The encrypted TOTP secret." },
-	{ "key_version",
-	  "The version of the key that encrypted it; 0 is derived from the store's pepper." },
-	{ "enabled", "True once a code has confirmed the enrolment." },
-	{ "recovery", "An object whose names are the SHA-256 of each unused recovery code." },
-	{ "last_step", "The time step of the last accepted code." },
-	{ "failures", "The number of wrong codes since then." },
-	{ "locked_until", "The time until which all codes are refused." },
-	{ NULL },
-};
-
-static const struct field worker_binding_fields[] = {
-	{ "credential", "`key:ID` or `cert:NAME`." },
-	{ NULL },
-};
-
-static const struct field audit_key_fields[] = {
-	{ "earlier", "Keys from other stores, whose records were migrated into this one." },
-	{ "key", "32 bytes in hex." },
-	{ NULL },
-};
-
-static const struct field audit_horizon_fields[] = {
-	{ "at", "The time before which records have been deleted." },
-	{ "signed_at", "The time of the checkpoint whose `horizon` signs it." },
-	{ "lost_before", "The time up to which a wrong clock deleted records early, or 0." },
-	{ NULL },
-};
-
-static const struct field leftovers_fields[] = {
-	{ "owners", "The bytes of failed fetches and uploads, by owner." },
-	{ "removed", "The bytes of removed pins, by owner." },
-	{ NULL },
-};
-
-static const struct field node_checks_fields[] = {
-	{ "checked_at", "When all checks last ran, in microseconds." },
-	{ "results", "By check: `verdict`, `detail` and `remedy`." },
-	{ "import", "The node's settings that decide the CID of an upload." },
-	{ "gaps", "The nodes that it cannot connect to: `peer` and `reason`." },
-	{ "relayed", "Whether the server relays copies between these nodes." },
-	{ NULL },
-};
-
-static const struct field drain_fields[] = { { NULL } };
-
-static const struct field other_store_fields[] = { { NULL } };
-
-static const struct field gateway_default_fields[] = {
-	{ "published", "If false, a new pin opts out of the gateway unless it says otherwise." },
-	{ NULL },
-};
-
-static const struct field holds_fields[] = {
-	{ "epoch", "The value of the setting `restored` at the last restore, or 0." },
-	{ "cleaned", "The last epoch whose restored sessions and links were deleted." },
-	{ "billing_paused", "True from the restore of a store that bills until it is resumed." },
-	{ "checked", "The peers whose inventory was checked in this epoch: a bitmap in hex, "
-		     "lowest number and lowest bit first." },
-	{ "released_epoch", "The last epoch whose listed entries of `lost+found` were released." },
-	{ "resumed_at", "When restore mode last ended; absent before that." },
-	{ "seen_at", "The last trusted time." },
-	{ "expiry_seen_at", "The same for expiry, which an independent clock can confirm." },
-	{ "max_gap", "`clock.max_gap` in microseconds." },
-	{ NULL },
-};
-
-static const struct field metering_fields[] = {
-	{ "open_month", "The first day number that the monthly run has not invoiced." },
-	{ "rolled_up_on", "The day number of the last complete daily run." },
-	{ "clock_doubted", "True if usage events may lie in the future." },
-	{ "prices_dated_from", "The day number from which the effective date also decides among an "
-			       "earlier release's versions." },
-	{ NULL },
-};
-
-static const struct field opening_balance_fields[] = {
-	{ "bytes", "The logical bytes, as a decimal string." },
-	{ "replica_bytes", "The bytes of all copies, as a decimal string." },
-	{ "at", "The time of the measurement. Earlier usage events do not count." },
-	{ NULL },
-};
-
-static const struct field owner_price_fields[] = {
-	{ "price", "The name of the price." },
-	{ NULL },
-};
-
-static const struct field storage_usage_fields[] = {
-	{ "bytes", "The logical bytes at the end of the day." },
-	{ "replica_bytes", "The bytes of all copies at the end of the day." },
-	{ "byte_seconds", "The logical bytes, summed over the seconds of the day." },
-	{ "replica_byte_seconds", "The same for all copies." },
-	{ NULL },
-};
-
-static const struct field storage_usage_cursor_fields[] = {
-	{ "day", "The first day number without a rollup." },
-	{ "bytes", "The logical bytes at the start of that day, as a decimal string." },
-	{ "replica_bytes", "The same for all copies." },
-	{ "read_from", "The day number from which usage events are read again." },
-	{ NULL },
-};
-
-static const struct field cluster_fill_fields[] = {
-	{ "percent", "The used share of their capacity, from 0 to 100." },
-	{ NULL },
-};
-
-static const struct field webhook_mark_fields[] = {
-	{ "since", "The time from which changes of pins may be missing." },
-	{ "at", "The time of the last renewal." },
-	{ NULL },
-};
-
-static const struct field usage_balance_fields[] = {
-	{ "bytes", "The logical bytes, as a decimal string." },
-	{ "replica_bytes", "The same for all copies." },
-	{ "unmetered", "The owner's pin totals less its metered bytes, when this was stored." },
-	{ "read_from", "The day number from which usage events are read again." },
-	{ NULL },
-};
-
-static const struct field serial_counter_fields[] = {
-	{ "last", "The serial number." },
-	{ "owner", "The owner of the invoice that has it." },
-	{ "number", "The number of that invoice." },
-	{ NULL },
-};
-
-static const struct field serial_fields[] = {
-	{ "owner", "The owner of the invoice." },
-	{ "number", "Its number." },
-	{ NULL },
-};
-
-static const struct field removed_pin_fields[] = {
-	{ "removed", "The time of the removal, in RFC 3339." },
-	{ "pin", "A request that creates it again." },
-	{ NULL },
-};
-
-static const struct field reconciliation_fields[] = {
-	{ "phase", "What is being compared, or `done` or `failed`." },
-	{ "epoch", "The restore that it belongs to." },
-	{ "revision", "The number of writes." },
-	{ "checked", "The number of invoices so far." },
-	{ "cursor", "The position within the phase." },
-	{ "error", "Why it failed." },
-	{ "findings", "Each with `owner`, `number` and `finding`." },
-	{ NULL },
-};
-
-static const struct field evm_scan_fields[] = {
-	{ "watches", "Each with a recipient `to`, a `token` and its decimal `places`." },
-	{ "next", "The next block of the current pass." },
-	{ "reached", "The first block that no pass has read." },
-	{ "span", "The number of blocks in one `eth_getLogs`." },
-	{ "generation", "Grows when the scan has to look back." },
-	{ "passed_at", "The time at which the last pass ended." },
-	{ "current", "Whether the node was up to date then." },
-	{ "pending", "The senders of transfers that were not yet final." },
-	{ "error", "Why the last pass failed." },
-	{ "permanent", "Whether that needs the operator." },
-	{ "mark", "The balances and nonces of the recipients of native coins." },
-	{ "busy_until", "The last block that may hold such a transfer." },
-	{ "unmatched", "The number of transfers that belonged to no owner." },
-	{ "floor", "After a restore, the block of the backup." },
-	{ "floor_until", "The date of that restore." },
-	{ NULL },
-};
-
-static const struct field receipt_fields[] = {
-	{ "at", "The time of the acceptance." },
-	{ NULL },
-};
-
-static const struct field webhook_expiry_fields[] = {
-	{ "at", "The time up to which expiries have been announced." },
-	{ NULL },
-};
+#include "store/document_fields.h"
 
 static const struct document_schema schemas[DOCUMENT_KINDS] = {
 	[DOCUMENT_GRANT] = {
@@ -256,7 +21,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The roles of a subject in an owner.",
 		.scope = "subject",
 		.key = "owner, or `all owners`",
-		.fields = grant_fields,
+		.fields = doc_grant_fields,
 		.owner = DOC_OWNER_KEY,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_MERGE,
@@ -267,7 +32,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "An index of `grant` by owner.",
 		.scope = "owner, or `all owners`",
 		.key = "subject",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_MERGE,
@@ -278,7 +43,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The first membership of a DID.",
 		.scope = "subject",
 		.key = "`default`",
-		.fields = default_owner_fields,
+		.fields = doc_default_owner_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_MERGE,
@@ -289,7 +54,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "An access policy, as it was set. Every field is optional.",
 		.scope = "owner, or `all owners`",
 		.key = "`policy`",
-		.fields = policy_fields,
+		.fields = doc_policy_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_MERGE,
@@ -300,7 +65,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "A session. The document expires a day after it.",
 		.scope = "owner",
 		.key = "session id",
-		.fields = session_fields,
+		.fields = doc_session_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_DISCARD,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -311,7 +76,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "A one-time link to the console. The document expires with it.",
 		.scope = "SHA-256 of the token",
 		.key = "`link`",
-		.fields = session_fields,
+		.fields = doc_session_fields,
 		.owner = DOC_OWNER_BODY,
 		.backup = DOC_BACKUP_DISCARD,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -322,7 +87,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "Revokes the earlier access tokens and sessions of a subject.",
 		.scope = "subject",
 		.key = "`tokens`",
-		.fields = revocation_fields,
+		.fields = doc_revocation_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_MERGE,
@@ -333,7 +98,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "A second factor. The document expires unless the enrolment is confirmed.",
 		.scope = "subject",
 		.key = "`totp`",
-		.fields = totp_fields,
+		.fields = doc_totp_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_RESEAL,
@@ -345,7 +110,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The credential of the worker that may serve a peer.",
 		.scope = "peer number",
 		.key = "`binding`",
-		.fields = worker_binding_fields,
+		.fields = doc_worker_binding_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_RENUMBER,
@@ -356,7 +121,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "Marks a wallet's sign-in nonce as used. The document expires a day after the nonce.",
 		.scope = "nonce",
 		.key = "`used`",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_MERGE,
@@ -367,7 +132,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The key of the personal fields in an owner's audit records. Deleting it erases them.",
 		.scope = "owner, or `no owner`",
 		.key = "`personal`",
-		.fields = audit_key_fields,
+		.fields = doc_audit_key_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -379,7 +144,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "Marks an `audit_key` as destroyed on purpose.",
 		.scope = "owner",
 		.key = "fingerprint of the key",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -390,7 +155,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "How far retention has trimmed the audit log.",
 		.scope = "`retention`",
 		.key = "`horizon`",
-		.fields = audit_horizon_fields,
+		.fields = doc_audit_horizon_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -412,7 +177,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "On a cluster, an owner whose totals are to be recounted.",
 		.scope = "`all`",
 		.key = "owner",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,
@@ -423,7 +188,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "What failed fetches and uploads have left on a node since its last collection.",
 		.scope = "`all`",
 		.key = "peer number",
-		.fields = leftovers_fields,
+		.fields = doc_leftovers_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,
@@ -434,7 +199,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The results of checking how a node is set up.",
 		.scope = "`all`",
 		.key = "peer number",
-		.fields = node_checks_fields,
+		.fields = doc_node_checks_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,
@@ -456,7 +221,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "An operator has acknowledged that the nodes have pins of another store.",
 		.scope = "`all`",
 		.key = "the id of that store",
-		.fields = other_store_fields,
+		.fields = doc_other_store_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_MERGE,
@@ -467,7 +232,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The gateway does not serve this owner's pins.",
 		.scope = "owner",
 		.key = "`gateway`",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_MERGE,
@@ -478,7 +243,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "Whether this owner's new pins are published, in place of `gateway.default`.",
 		.scope = "owner",
 		.key = "`default`",
-		.fields = gateway_default_fields,
+		.fields = doc_gateway_default_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_MERGE,
@@ -511,7 +276,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The drain of a node may leave pins with fewer copies.",
 		.scope = "peer number",
 		.key = "`allow_fewer`",
-		.fields = drain_fields,
+		.fields = doc_drain_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,
@@ -522,7 +287,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "What waits after a restore, and the last time of day that was trusted.",
 		.scope = "`all`",
 		.key = "`holds`",
-		.fields = holds_fields,
+		.fields = doc_holds_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,
@@ -622,7 +387,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The owner's content is not written to the off-site copy.",
 		.scope = "owner",
 		.key = "`offsite`",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_MERGE,
@@ -633,7 +398,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The progress of the daily and monthly billing runs.",
 		.scope = "`all`",
 		.key = "`start`",
-		.fields = metering_fields,
+		.fields = doc_metering_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -644,7 +409,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "An owner's usage when metering began.",
 		.scope = "owner",
 		.key = "`bytes`",
-		.fields = opening_balance_fields,
+		.fields = doc_opening_balance_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -666,7 +431,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The price that applies to an owner from a date on.",
 		.scope = "owner",
 		.key = "first date",
-		.fields = owner_price_fields,
+		.fields = doc_owner_price_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -677,7 +442,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "One day of an owner's usage, in decimal strings. A day without usage has no document.",
 		.scope = "owner",
 		.key = "date",
-		.fields = storage_usage_fields,
+		.fields = doc_storage_usage_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -688,7 +453,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "Where the next rollup of an owner's usage starts.",
 		.scope = "owner",
 		.key = "`next`",
-		.fields = storage_usage_cursor_fields,
+		.fields = doc_storage_usage_cursor_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -699,7 +464,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "What an owner stored at the start of a month.",
 		.scope = "owner",
 		.key = "first date of the month",
-		.fields = usage_balance_fields,
+		.fields = doc_usage_balance_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -710,7 +475,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "How full the nodes were on a day, for prices that depend on it.",
 		.scope = "`all`",
 		.key = "date",
-		.fields = cluster_fill_fields,
+		.fields = doc_cluster_fill_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -732,7 +497,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The last serial number of an invoice.",
 		.scope = "`all`",
 		.key = "`counter`",
-		.fields = serial_counter_fields,
+		.fields = doc_serial_counter_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -743,7 +508,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "An index of invoices by serial number.",
 		.scope = "the serial number divided by 10,000",
 		.key = "serial number",
-		.fields = serial_fields,
+		.fields = doc_serial_fields,
 		.owner = DOC_OWNER_BODY,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -754,7 +519,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "Marks a month that the monthly run has handled for an owner.",
 		.scope = "owner",
 		.key = "first date of the month",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -765,7 +530,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "Marks a month whose invoice failed for an owner, and is retried.",
 		.scope = "`all`",
 		.key = "owner, a space and the first date of the month",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_KEY_PREFIX,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -787,7 +552,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "A closed month whose invoice was cancelled and not issued again. The document expires after 93 days.",
 		.scope = "`all`",
 		.key = "owner, a space and the month",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_KEY_PREFIX,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -831,7 +596,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "A pin that was removed for debt.",
 		.scope = "owner",
 		.key = "pin id",
-		.fields = removed_pin_fields,
+		.fields = doc_removed_pin_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -842,7 +607,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The progress of `pinfold invoice reconcile`.",
 		.scope = "`all`",
 		.key = "`state`",
-		.fields = reconciliation_fields,
+		.fields = doc_reconciliation_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,
@@ -875,7 +640,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "An index of the owners that pay, or were asked to pay, from an address.",
 		.scope = "payer address",
 		.key = "owner",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_KEY,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_LEDGER,
@@ -886,7 +651,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The scan of a chain for payments.",
 		.scope = "`all`",
 		.key = "chain id",
-		.fields = evm_scan_fields,
+		.fields = doc_evm_scan_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_RECONCILE,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -909,7 +674,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "An index of `webhook` and `mail` by owner. It is used once the key `complete` exists for all owners.",
 		.scope = "owner, or `all owners`",
 		.key = "webhook id",
-		.fields = no_fields,
+		.fields = doc_no_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,
@@ -931,7 +696,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "An endpoint for all owners has accepted a final notice. The document expires after 90 days.",
 		.scope = "owner",
 		.key = "message id, a space and the webhook id",
-		.fields = receipt_fields,
+		.fields = doc_receipt_fields,
 		.owner = DOC_OWNER_SCOPE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -953,7 +718,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "The progress of the `pin.expiring` notices.",
 		.scope = "`all`",
 		.key = "`cursor`",
-		.fields = webhook_expiry_fields,
+		.fields = doc_webhook_expiry_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
@@ -964,7 +729,7 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.purpose = "Marks a process that may hold pin events that are not yet queued.",
 		.scope = "`all`",
 		.key = "a random id",
-		.fields = webhook_mark_fields,
+		.fields = doc_webhook_mark_fields,
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_LOCAL,

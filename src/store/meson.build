@@ -1,6 +1,6 @@
 # The tables and what every back end shares of them; the back ends; what the rows mean.
 store_schema = declare_dependency(
-  link_with: static_library('store_schema', 'document_kinds.c', 'locks.c', 'memos.c',
+  link_with: static_library('store_schema', 'document_fields.c', 'document_kinds.c', 'locks.c', 'memos.c',
     'row_pack.c', 'schema.c', 'shard.c', 'siphash.c',
     include_directories: inc, dependencies: [base, model, records, threads]),
   include_directories: inc, dependencies: [base, model, records, threads])
