@@ -118,8 +118,24 @@ bool upload_fits_quota(struct upload *u, uint64_t bytes)
 	return upload_is_running(u);
 }
 
+bool upload_files_fit(struct upload *u, uint64_t bytes)
+{
+	const uint64_t max = u->request.options.max_file_bytes;
+
+	if (max > 0 && bytes > max)
+		upload_refuse(u, UPLOAD_TOO_LARGE,
+			      arena_printf(u->mem,
+					   "the upload is larger than its limit of %llu bytes",
+					   (unsigned long long)max));
+	return upload_is_running(u);
+}
+
 bool upload_fits(struct upload *u, uint64_t bytes)
 {
+	const uint64_t framing_max = (uint64_t)1 << 20; /* the names and boundaries of a form */
+
+	if (bytes > framing_max && !upload_files_fit(u, bytes - framing_max))
+		return false;
 	if (bytes <= u->request.max_bytes)
 		return upload_fits_quota(u, bytes);
 	upload_refuse(u, UPLOAD_TOO_LARGE,

@@ -43,8 +43,10 @@ struct upload_options {
 	enum upload_kind kind;
 	bool several_roots; /* without `wrap`, each top-level entry gets a pin */
 	bool car, wrap;
-	bool only_hash; /* compute the CID, and store nothing */
-	bool verbatim;  /* Kubo gets a form of files unchanged, so `names` does not apply */
+	bool unwrap_single; /* with `wrap`: if there is only one top-level entry, it is the root */
+	uint64_t max_file_bytes; /* of all files together, unless `verbatim`; 0: no limit */
+	bool only_hash;          /* compute the CID, and store nothing */
+	bool verbatim; /* Kubo gets a form of files unchanged, so `names` does not apply */
 	bool partial; /* a CAR, block or node may link to missing blocks, which the worker then fetches */
 	bool delta;             /* the CAR leaves out the blocks of the replaced pin */
 	bool name_roots;        /* each root's pin is named after the file of its CAR */

@@ -89,6 +89,10 @@ static void take_entry(struct upload *u, const struct cid *cid, struct upload_en
 	buf_add_slice(&u->name, entry.name);
 	buf_add_slice(&u->cid, entry.cid);
 	u->size = entry.size;
+	if (o->unwrap_single && top_level && u->n_top_level == 0)
+		u->first_top_level = (struct upload_entry){ .name = arena_copy(u->mem, entry.name),
+							    .cid = arena_copy(u->mem, entry.cid),
+							    .size = entry.size };
 	u->n_top_level += top_level;
 }
 
@@ -149,6 +153,7 @@ static bool take_car_block(void *ctx, const struct cid *cid, struct err *err UNU
 static bool find_roots(struct upload *u, struct err *err)
 {
 	const struct upload_options *o = &u->request.options;
+	struct upload_entry root;
 	struct cid cid;
 
 	if (o->root)
@@ -168,15 +173,17 @@ static bool find_roots(struct upload *u, struct err *err)
 			       u->n_roots);
 	if (u->n_roots > 0)
 		return true;
-	if (u->cid.len == 0)
+	if (u->cid.len == 0 || (o->unwrap_single && u->n_top_level == 1))
 		return err_set(err, ERR_INVALID, "the upload contains no file");
 	if (u->n_top_level > 1 && !o->wrap)
 		return err_set(err, ERR_INVALID,
 			       "the upload has several top-level entries; send one, or set "
 			       "wrap-with-directory=true");
-	if (!cid_parse(buf_slice(&u->cid), &cid, NULL, err))
+	/* The wrapping directory counts as a top-level entry. */
+	root = o->unwrap_single && u->n_top_level == 2 ? u->first_top_level : newest(u);
+	if (!cid_parse(root.cid, &cid, NULL, err))
 		return false;
-	add_entry_root(u, &cid, newest(u));
+	add_entry_root(u, &cid, root);
 	return true;
 }
 
@@ -233,6 +240,8 @@ bool upload_write(struct upload *u, struct slice bytes, bool last, struct err *e
 		return true;
 	if (u->body && !upload_body_feed(u->body, bytes, last, &bytes, err))
 		return false;
+	if (u->body && !upload_files_fit(u, upload_body_file_bytes(u->body)))
+		return true;
 	if (u->dag && !form_dag_feed(u->dag, bytes, last, err))
 		return false;
 	keep_call_alive(u);

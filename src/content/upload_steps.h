@@ -49,6 +49,7 @@ struct upload {
 	struct buf name, cid; /* of the newest entry, which is the root in the end */
 	uint64_t size;
 	size_t n_top_level;
+	struct upload_entry first_top_level; /* only with unwrap_single */
 	struct root *roots;
 	size_t n_roots, roots_cap;
 	struct cid *samples; /* blocks 1, 2, 4, 8 and so on of the CARs */
@@ -81,6 +82,7 @@ bool upload_refuse_as_collected(struct upload *u);
 
 /* Refuses the upload unless it may have this many bytes. */
 bool upload_fits(struct upload *u, uint64_t bytes);
+bool upload_files_fit(struct upload *u, uint64_t bytes);
 bool upload_fits_quota(struct upload *u, uint64_t bytes);
 
 /* Refuses the upload if that part of it is on the deny list.  It may set u->fault. */

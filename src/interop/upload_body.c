@@ -14,7 +14,7 @@ struct upload_body {
 	struct car_reader car;
 	struct buf filename;    /* of the current part */
 	const char *text_field; /* the name of the first one; NULL: there was none */
-	uint64_t n_parts;
+	uint64_t n_parts, file_bytes;
 	struct buf held_head;   /* of a nameless file, until it has content */
 	bool holding, has_sent; /* the current part's head is held; a part was sent on */
 	struct buf out;
@@ -118,6 +118,7 @@ static bool take_data(void *ctx, struct slice bytes, struct err *err)
 
 	if (b->holding)
 		send_held_head(b);
+	b->file_bytes += bytes.len;
 	buf_add_slice(&b->out, bytes);
 	return read_car(b, bytes, false, err);
 }
@@ -184,6 +185,11 @@ bool upload_body_new(const struct upload_body_options *options, struct rand *ran
 const char *upload_body_type(const struct upload_body *body)
 {
 	return body->type;
+}
+
+uint64_t upload_body_file_bytes(const struct upload_body *body)
+{
+	return body->file_bytes;
 }
 
 void upload_body_free(struct upload_body *body)

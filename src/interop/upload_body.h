@@ -40,6 +40,9 @@ DEFINE_CLEANUP(struct upload_body, upload_body_free)
 /* The Content-Type of the form that is written. */
 const char *upload_body_type(const struct upload_body *body);
 
+/* The bytes of files that were read so far. */
+uint64_t upload_body_file_bytes(const struct upload_body *body);
+
 /* Reads the next bytes.  *out is what to send on, and is valid until the next call.  ERR_INVALID
  * for a malformed body.  Not after a failure. */
 bool upload_body_feed(struct upload_body *body, struct slice bytes, bool last, struct slice *out,
