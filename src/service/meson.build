@@ -11,6 +11,7 @@ service = declare_dependency(
     'access/revocations.c',
     'access/second_factor.c',
     'access/sessions.c',
+    'access/upload_links.c',
     'access/wallet.c',
     'adoption.c',
     'allowance.c',

@@ -12,6 +12,7 @@
 #include "records/traffic_record.h"
 #include "records/transfer_record.h"
 #include "records/unbilled_record.h"
+#include "records/upload_link_record.h"
 #include "records/webhook_record.h"
 #include "store/document_fields.h"
 
@@ -77,6 +78,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.scope = "SHA-256 of the token",
 		.key = "`link`",
 		.fields = doc_session_fields,
+		.owner = DOC_OWNER_BODY,
+		.backup = DOC_BACKUP_DISCARD,
+		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_DELETE,
+	},
+	[DOCUMENT_UPLOAD_LINK] = {
+		.name = "upload_link",
+		.purpose = "The limits and uses of an upload link. The document expires a day after the link.",
+		.scope = "a random id, which the link's token holds",
+		.key = "`link`",
+		.fields = upload_link_fields,
 		.owner = DOC_OWNER_BODY,
 		.backup = DOC_BACKUP_DISCARD,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
