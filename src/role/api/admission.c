@@ -189,6 +189,11 @@ bool call_admit(struct call *c, bool *go, struct err *err)
 	*go = call_is_at_once(c);
 	if (*go)
 		return true;
+	if (call_is_by_upload_link(c)) {
+		c->target = "upload link"; /* the audit log must not get the token */
+		*go = true;
+		return true;
+	}
 	if (c->route->action == ACTION_SIGN_IN) {
 		*go = admit_sign_in(c);
 		return true;

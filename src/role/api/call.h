@@ -158,7 +158,10 @@ bool call_credential(const struct call *c, struct slice *key);
 /* The user of ipfs_cluster.users as whom the request signs in with a password, or NULL. */
 const char *call_user(const struct call *c, struct arena *mem);
 
-/* Verifies it.  Without one, the caller may be the ipfs-cluster listener's anonymous owner. */
+/* True if the credential is the token in the path.  The handler admits such a request. */
+bool call_is_by_upload_link(const struct call *c);
+
+/* Verifies the credential.  Without one, the caller may be the ipfs-cluster listener's anonymous owner. */
 bool call_identify(const struct call *c, struct arena *mem, struct authentication *out,
 		   struct err *err) MUST_CHECK;
 
@@ -306,7 +309,7 @@ route_handler v1_enrol_totp, v1_confirm_totp, v1_remove_totp;
 route_handler v1_list_members, v1_patch_member, v1_remove_member, v1_get_policy, v1_put_policy;
 route_handler v1_get_gateway, v1_put_gateway;
 route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
-route_handler v1_add, v1_add_settings;
+route_handler v1_add, v1_add_settings, v1_create_upload_link, v1_upload_by_link;
 route_handler v1_list_follows, v1_add_follow, v1_get_follow, v1_check_follow, v1_remove_follow;
 route_handler v1_publish_site, v1_roll_back_site, v1_export_site_key, v1_import_site_key;
 route_handler v1_slo, v1_attention, v1_summary, v1_count_overdue, v1_bulk_parse;

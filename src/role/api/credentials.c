@@ -8,7 +8,7 @@
 #include "role/api/call.h"
 #include "role/api/console/console.h"
 #include "role/api/resume.h"
-#include "service/access/sessions.h"
+#include "service/access/upload_links.h"
 
 #define BASIC_MAX ((PASSWORD_NAME_MAX + 1 + PASSWORD_MAX + 2) / 3 * 4) /* characters of base64 */
 
@@ -93,6 +93,11 @@ static struct authentication check_password(const struct call *c, const char *us
 	return auth;
 }
 
+bool call_is_by_upload_link(const struct call *c)
+{
+	return c->route && c->route->handler == v1_upload_by_link;
+}
+
 bool call_identify(const struct call *c, struct arena *mem, struct authentication *out,
 		   struct err *err)
 {
@@ -100,6 +105,9 @@ bool call_identify(const struct call *c, struct arena *mem, struct authenticatio
 	struct slice credential;
 	const char *user = user_login(c, mem, &credential);
 
+	if (call_is_by_upload_link(c))
+		return upload_link_identify(c->api->options.access, c->params[0], mem, out,
+					    &(struct slice){ 0 }, err);
 	if (user) {
 		*out = check_password(c, user, credential);
 		return true;

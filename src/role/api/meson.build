@@ -62,6 +62,7 @@ api = declare_dependency(
     'transfer_watch.c',
     'upload_stream.c',
     'v1/v1_add.c',
+    'v1/v1_upload_links.c',
     'v1/v1_attention.c',
     'v1/v1_audit.c',
     'v1/v1_accounts.c',

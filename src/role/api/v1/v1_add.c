@@ -1,4 +1,6 @@
 /* POST /v1/add: uploads content and pins it. */
+#include "role/api/v1/v1_add.h"
+
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -8,8 +10,7 @@
 #include "role/api/upload_stream.h"
 #include "role/api/v1/v1_sites.h"
 
-#define REPORT_WAIT_US (3 * US_PER_S)
-#define FINE_PAUSE_US  16000U
+#define FINE_PAUSE_US 16000U
 
 static json_t *text_of(struct slice text)
 {
@@ -211,10 +212,8 @@ static bool store_pin(void *ctx, const struct pins_call *call, const struct pin_
 	       store_sync(o->store, mark, err);
 }
 
-/* The node has pinned the content, and its worker reports that within moments.  The pin is stored,
- * so after a failure or at `until_us` the reply shows the last state that was read. */
-static const struct owner_pin *await_report(struct call *c, const struct owner_pin *pin,
-					    int64_t until_us)
+const struct owner_pin *v1_await_report(struct call *c, const struct owner_pin *pin,
+					int64_t until_us)
 {
 	const struct api_options *o = &c->api->options;
 	const struct owner_pin *read;
@@ -236,7 +235,7 @@ static const struct owner_pin *await_report(struct call *c, const struct owner_p
 static void done(void *ctx, const struct upload_root *roots, size_t n, struct buf *out)
 {
 	struct call *c = ((struct adding *)ctx)->c;
-	const int64_t until_us = clock_mono_us(c->api->options.clock) + REPORT_WAIT_US;
+	const int64_t until_us = clock_mono_us(c->api->options.clock) + UPLOAD_REPORT_WAIT_US;
 	struct json_writer w = json_writer(out);
 	const struct owner_pin **pins;
 
@@ -248,7 +247,7 @@ static void done(void *ctx, const struct upload_root *roots, size_t n, struct bu
 	}
 	pins = arena_new_array(c->mem, const struct owner_pin *, n);
 	for (size_t i = 0; i < n; i++)
-		pins[i] = await_report(c, roots[i].pin, until_us);
+		pins[i] = v1_await_report(c, roots[i].pin, until_us);
 	c->res->status = 202;
 	if (roots[n - 1].is_replay)
 		reply_header(c, "Idempotency-Replayed", "true");
@@ -258,15 +257,18 @@ static void done(void *ctx, const struct upload_root *roots, size_t n, struct bu
 					  .published = ((struct adding *)ctx)->c->api->published });
 }
 
-static void failed(void *ctx, enum api_error error, const char *detail, struct buf *out)
+void v1_upload_failed(struct call *c, enum api_error error, const char *detail, struct buf *out)
 {
-	struct call *c = ((struct adding *)ctx)->c;
-
 	c->res->status = api_error_status(error);
 	c->res->content_type =
 		api_error_body(API_SHAPE_PROBLEM, error, c->res->status, detail, out);
 	if (error == API_UNAVAILABLE || error == API_KEY_IN_USE)
 		reply_header(c, "Retry-After", api_error_retry(error));
+}
+
+static void failed(void *ctx, enum api_error error, const char *detail, struct buf *out)
+{
+	v1_upload_failed(((struct adding *)ctx)->c, error, detail, out);
 }
 
 static bool has_car_type(const struct call *c)
