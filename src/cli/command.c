@@ -186,6 +186,19 @@ const char *command_word(const char *word)
 	return strcmp(word, "node") == 0 ? "peer" : word;
 }
 
+const char *option_spelling(const char *name)
+{
+	static const char *const spellings[][2] = {
+		{ "peer", "node" },       { "peers", "nodes" },          { "peer-tag", "node-tag" },
+		{ "replicas", "copies" }, { "per-replica", "per-copy" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(spellings); i++)
+		if (strcmp(name, spellings[i][0]) == 0)
+			return spellings[i][1];
+	return name;
+}
+
 /* Does `words` begin with the first `n` of argv?  Sets *whole if that is all of it. */
 static bool begins(const char *words, char **argv, size_t n, bool *whole)
 {

@@ -160,13 +160,23 @@ const struct command commands[] = {
 	{ "ls", "REF[/PATH]", "List a pinned directory.",
 	  "REF is a pin's id, CID or unique name. `pinfold pin ls` lists the pins themselves.",
 	  cmd_ls, 1, 1, TO_SERVER },
-	{ "link", "REF[/PATH]", "Print a short-lived link that downloads without a key.",
-	  "A directory is downloaded as a CAR file, or with --tar as a tar. The link ends early if "
-	  "its pin is removed, or the key or session that made it is revoked.",
-	  cmd_link, 1, 1, TO_SERVER,
-	  .options = { { "car", NULL, "Link to the whole DAG as a CAR file." },
+	{ "link", "REF[/PATH] | --upload", "Print a link that downloads or uploads without a key.",
+	  "A directory is downloaded as a CAR file, or with --tar as a tar. An upload link takes a "
+	  "form with files by POST, and makes one pin for each use. A link ends early if the key or "
+	  "session that made it is revoked.",
+	  cmd_link, 0, 1, TO_SERVER,
+	  .options = { { "ttl", "DURATION",
+			 "Lifetime of the link. Default: 5m, up to 1h; with --upload 15m, up to 7d." },
+		       { "car", NULL, "Link to the whole DAG as a CAR file." },
 		       { "tar", NULL, "Link to the files as a tar archive." },
-		       { "ttl", "DURATION", "Lifetime of the link, up to 1h. Default: 5m." } } },
+		       { "upload", NULL, "Print an upload link. The options below apply to it." },
+		       { "max-size", "SIZE", "Size limit of each upload. Default: upload.max_size." },
+		       { "uses", "N", "Number of uploads. Default: 1." },
+		       PIN_NAME,
+		       PIN_TAG,
+		       PIN_META,
+		       PIN_REPLICAS,
+		       PIN_GATEWAY } },
 	{ "pin add", "CID... | -", "Pin one or more CIDs.",
 	  "With -, stdin is a list: CIDs or gateway URLs, CSV with a cid column, JSON, or the "
 	  "output of ipfs pin ls or ipfs-cluster-ctl pin ls. Options are defaults for entries that "

@@ -46,6 +46,7 @@ cli = declare_dependency(
     'cmd/cmd_gateway.c',
     'gateway_ban.c',
     'cmd/cmd_help.c',
+    'cmd/cmd_link.c',
     'cmd/cmd_login.c',
     'cmd/cmd_migrate.c',
     'cmd/cmd_model.c',

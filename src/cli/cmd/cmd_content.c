@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cli/cmd/cmd_link.h"
 #include "cli/cmd/pin_ref.h"
 #include "cli/cmd/pin_unfinished.h"
 #include "cli/commands.h"
@@ -229,13 +230,13 @@ enum exit_code cmd_ls(struct invocation *in)
 
 /* ---- link ---- */
 
-enum exit_code cmd_link(struct invocation *in)
+enum exit_code link_to_download(struct invocation *in)
 {
 	CLEANUP(source) struct source s = { 0 };
 	CLEANUP(json) json_t *body = json_object();
 	CLEANUP(json) json_t *link = NULL;
 	enum exit_code code = source_stat(in, &s);
-	const char *type = member(in->mem, s.stat, "type", ""), *url;
+	const char *type = member(in->mem, s.stat, "type", "");
 
 	if (code)
 		return code;
@@ -251,13 +252,5 @@ enum exit_code cmd_link(struct invocation *in)
 		json_object_set_new(body, "ttl", json_string(given(in, "ttl")));
 	code = client_call(&s.client, "POST", arena_printf(in->mem, "/v1/pins/%s/links", s.id),
 			   body, &link);
-	if (code)
-		return code;
-	url = arena_printf(in->mem, "%s%s", s.client.base, member(in->mem, link, "path", ""));
-	json_object_set_new(link, "url", json_string(url));
-	if (s.client.json)
-		print_json(link);
-	else
-		puts(text_cleaned(url, in->mem));
-	return EXIT_DONE;
+	return code ? code : link_print(&s.client, link);
 }
