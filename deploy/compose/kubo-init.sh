@@ -1,5 +1,5 @@
 #!/bin/sh
-# Gives the Kubo repository in IPFS_PATH the settings that `pinfold peer check` asks for.
+# Gives the Kubo repository in IPFS_PATH the settings that `pinfold node check` asks for.
 # Kubo's image runs it before each start of the daemon.
 set -eu
 

@@ -183,7 +183,7 @@ bool command_config(const struct invocation *in, struct buf *problems, struct co
 
 const char *command_word(const char *word)
 {
-	return strcmp(word, "node") == 0 ? "peer" : word;
+	return strcmp(word, "peer") == 0 ? "node" : word;
 }
 
 const char *option_spelling(const char *name)
@@ -289,8 +289,9 @@ static void add_options(struct parse *p, const struct command *command)
 		if (strncmp(o->name, "peer", 4) == 0) /* also as --node and --node-tag */
 			add_option(p, arena_printf(p->in->mem, "node%s", o->name + 4), o->arg,
 				   (struct known){ .name = o->name });
-		if (strcmp(o->name, "replicas") == 0)
-			add_option(p, "copies", o->arg, (struct known){ .name = o->name });
+		else if (option_spelling(o->name) != o->name)
+			add_option(p, option_spelling(o->name), o->arg,
+				   (struct known){ .name = o->name });
 	}
 	add_option(p, "help", false, (struct known){ 0 });
 	if (!(command->takes & TAKES_CONFIG))

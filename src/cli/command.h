@@ -104,7 +104,7 @@ const struct command_option *command_option_at(const struct command *command, si
  * others may. */
 const char *option_choices(const char *arg, struct arena *mem);
 
-/* The first word of a command, with the alias "node" replaced by "peer". */
+/* The first word of a command, with the alias "peer" replaced by "node". */
 const char *command_word(const char *word);
 
 /* How help and messages spell an option.  Its name, which is that of the API's field, is accepted too. */

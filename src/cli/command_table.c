@@ -77,7 +77,7 @@ const struct command commands[] = {
 	{ "worker", "", "Run a worker beside Kubo nodes on another machine.",
 	  "The worker connects to a server and opens no port unless worker.metrics_listen is set. A Kubo node is bound to the key or "
 	  "certificate of the first worker that manages it. Workers with other credentials are "
-	  "refused until `pinfold peer unbind`. While no server is reachable, nothing is "
+	  "refused until `pinfold node unbind`. While no server is reachable, nothing is "
 	  "unpinned.",
 	  cmd_worker, .takes = TAKES_CONFIG,
 	  .options = { { "server", "URL", "Server to connect to; may be repeated for failover." },
@@ -330,18 +330,18 @@ const struct command commands[] = {
 			 "Resume after the event with this id, taken from an earlier --json "
 			 "output." } } },
 
-	{ "peer ls", "", "List the nodes with their state, copies and space.",
+	{ "node ls", "", "List the nodes with their state, copies and space.",
 	  "COPIES counts pinned copies. IN/OUT counts copies that are still to be pinned and to be "
 	  "removed. Both need the role operator or admin; above 100,000 they are estimates, "
 	  "marked with ~.",
 	  cmd_peer_ls, TO_SERVER },
-	{ "peer add", "URL|PEERID", "Add a node, or re-add a removed one.", NULL, cmd_peer_add, 1,
+	{ "node add", "URL|PEERID", "Add a node, or re-add a removed one.", NULL, cmd_peer_add, 1,
 	  1, TO_SERVER,
 	  .options = { { "name", "NAME", "Display name." },
 		       { "zone", "ZONE", "Zone of the node. Copies are spread over zones." },
 		       { "tag", "TAG", "Tag; may be repeated." },
 		       PEER_FETCHES } },
-	{ "peer set", "NODE...", "Change a node's name, zone, tags or fetch concurrency.",
+	{ "node set", "NODE...", "Change a node's name, zone, tags or fetch concurrency.",
 	  "A new fetch concurrency takes effect at the worker's next report (the option "
 	  "worker.report).", cmd_peer_set, 1, MANY,
 	  TO_SERVER,
@@ -350,18 +350,18 @@ const struct command commands[] = {
 		       { "tag", "TAG",
 			 "Tag; may be repeated. The given tags replace the old ones." },
 		       PEER_FETCHES } },
-	{ "peer drain", "NODE...", "Move all copies off a node.",
-	  "`pin ls --peer NODE --all-owners` lists the pins that still depend on the node.", cmd_peer_drain, 1,
+	{ "node drain", "NODE...", "Move all copies off a node.",
+	  "`pin ls --node NODE --all-owners` lists the pins that still depend on the node.", cmd_peer_drain, 1,
 	  MANY, TO_SERVER,
 	  .options = { { "wait", NULL, "Wait until the node is empty, with a progress bar." },
 		       { "allow-fewer", NULL, "Finish even if pins are left below their minimum, once every other eligible node, at least one, has a copy." },
 		       { "timeout", "DURATION",
 			 "With --wait: fail after this long. The drain continues." } } },
-	{ "peer check", "[NODE...]", "Check how nodes are set up, and show the remedies.",
+	{ "node check", "[NODE...]", "Check how nodes are set up, and show the remedies.",
 	  "Checks connections, identity, credentials, proxies and Kubo's settings, and changes "
 	  "none of them. Without NODE it checks all nodes. Exits with 1 if a check fails.",
 	  cmd_peer_check, 0, MANY, TO_SERVER },
-	{ "peer verify", "NODE...", "Check a node's pins now and repair lost ones.",
+	{ "node verify", "NODE...", "Check a node's pins now and repair lost ones.",
 	  "Compares the node's pins with the copies it should have. With --wait, reports the pins "
 	  "found, lost and repaired, and exits with 1 if a lost pin is not repaired.",
 	  cmd_peer_verify, 1, MANY, TO_SERVER,
@@ -372,12 +372,12 @@ const struct command commands[] = {
 		       { "timeout", "DURATION",
 			 "With --wait: stop waiting and fail after this long. The check itself "
 			 "continues in the background." } } },
-	{ "peer pause", "NODE...",
+	{ "node pause", "NODE...",
 	  "Stop placing copies on a node, without moving its existing ones.", NULL, cmd_peer_pause,
 	  1, MANY, TO_SERVER },
-	{ "peer resume", "NODE...", "Return a paused or draining node to service.", NULL,
+	{ "node resume", "NODE...", "Return a paused or draining node to service.", NULL,
 	  cmd_peer_resume, 1, MANY, TO_SERVER },
-	{ "peer gc", "NODE...", "Run garbage collection on a node.",
+	{ "node gc", "NODE...", "Run garbage collection on a node.",
 	  "Pinfold first restores lost pins and waits for running fetches, and starts no new ones "
 	  "until the collection ends. What has arrived of an unfinished pin is kept, unless it "
 	  "exceeds a limit or the node stays nearly full. Only one node collects at a time.",
@@ -385,11 +385,11 @@ const struct command commands[] = {
 	  .options = { { "force", NULL, "Also delete what has arrived of unfinished pins." },
 		       { "wait", NULL, "Wait for the result, and exit with 1 if the collection fails or is skipped." },
 		       { "timeout", "DURATION", "With --wait: stop waiting and fail after this long." } } },
-	{ "peer unbind", "NODE...", "Let a worker with another key or certificate serve a node.",
+	{ "node unbind", "NODE...", "Let a worker with another key or certificate serve a node.",
 	  "Stop the old worker first. The next worker that offers to manage this Kubo node is "
 	  "then accepted.",
 	  cmd_peer_unbind, 1, MANY, TO_SERVER },
-	{ "peer rm", "NODE...", "Remove an empty node.",
+	{ "node rm", "NODE...", "Remove an empty node.",
 	  "NODE may also be the URL of an added node that never responded.", cmd_peer_rm, 1, MANY,
 	  TO_SERVER,
 	  .options = { { "lost", NULL, "The node is gone for good: replace its copies now." },
@@ -727,7 +727,7 @@ const struct command commands[] = {
 	  cmd_owner_rm, 1, MANY, TO_SERVER },
 	{ "owner set", "NAME...", "Set defaults and limits of an owner.",
 	  "A default applies when a request does not set that field, and a request may override "
-	  "it. For limits, 0 means unlimited. For limits and --replicas, the word 'default' "
+	  "it. For limits, 0 means unlimited. For limits and --copies, the word 'default' "
 	  "restores the value from the server's configuration.",
 	  cmd_owner_set, 1, MANY, TO_SERVER,
 	  .options = { { "replicas", "N", "Number of copies: 2, a range such as 2-3, or all." },

@@ -88,7 +88,7 @@ static struct texts words_after(const char *group, struct arena *mem)
 			items[n++] = (const char *)rest.ptr;
 	}
 	if (!*group)
-		items[n++] = "node";
+		items[n++] = "peer";
 	return (struct texts){ .items = items, .n = n };
 }
 

@@ -189,7 +189,8 @@ static const char *row_help(const struct option_row *row, struct arena *mem)
 static void put_option(struct buf *out, const struct command_option *o, struct arena *mem)
 {
 	put_padded(out,
-		   arena_printf(mem, "--%s%s%s", o->name, o->arg ? " " : "", o->arg ? o->arg : ""),
+		   arena_printf(mem, "--%s%s%s", option_spelling(o->name), o->arg ? " " : "",
+				o->arg ? o->arg : ""),
 		   o->help);
 }
 
@@ -388,7 +389,8 @@ static void man_command(struct buf *out, const struct command *c)
 		buf_add_byte(out, '\n');
 	}
 	for (size_t i = 0; i < OPTIONS_MAX && c->options[i].name; i++)
-		man_option(out, c->options[i].name, c->options[i].arg, c->options[i].help);
+		man_option(out, option_spelling(c->options[i].name), c->options[i].arg,
+			   c->options[i].help);
 	for (size_t i = 0; (example = command_example(c->words, i)); i++) {
 		buf_add_str(out, ".PP\n.EX\n");
 		put_roff(out, example);
@@ -514,7 +516,7 @@ static void put_flags(struct buf *out, const struct command *c)
 
 	buf_add_str(out, "--help");
 	for (size_t i = 0; (o = command_option_at(c, i)); i++)
-		buf_printf(out, " --%s", o->name);
+		buf_printf(out, " --%s", option_spelling(o->name));
 	for (size_t i = 0; (c->takes & TAKES_CONFIG) && i < n_option_rows; i++)
 		buf_printf(out, " %s%s", option_flag(&option_rows[i], mem),
 			   option_rows[i].secret ? "-file" : "");
@@ -648,11 +650,11 @@ static void put_bash(struct buf *out)
 	buf_add_str(out, "# bash completion of pinfold: source <(pinfold completion bash)\n"
 			 "_pinfold() {\n"
 			 "\tlocal cur=${COMP_WORDS[COMP_CWORD]} words= first=${COMP_WORDS[1]}\n"
-			 "\t[[ $first == node ]] && first=peer\n");
+			 "\t[[ $first == peer ]] && first=node\n");
 	put_bash_choices(out);
 	buf_add_str(out, "\tif [[ $COMP_CWORD == 1 ]]; then\n\t\twords=\"");
 	put_words(out, "", " ");
-	buf_add_str(out, " node\"\n\telif [[ $cur == -* ]]; then\n"
+	buf_add_str(out, "\"\n\telif [[ $cur == -* ]]; then\n"
 			 "\t\tcase \"$first ${COMP_WORDS[2]}\" in\n");
 	for (size_t i = 0; i < n_commands; i++) {
 		buf_printf(out, "\t\t\"%s%s\"*) words=\"", commands[i].words,
@@ -731,10 +733,12 @@ static void put_fish_options(struct buf *out, const struct command *c, const cha
 			   fish_names(names_of_args(c), mem));
 	for (size_t i = 0; (o = command_option_at(c, i)); i++) {
 		const char *list = names_of_option(o);
+		const char *words = list ? fish_names(list, mem) : option_choices(o->arg, mem);
 
-		put_fish_option(out, when, o->name,
-				list ? fish_names(list, mem) : option_choices(o->arg, mem), o->arg,
-				o->help);
+		put_fish_option(out, when, o->name, words, o->arg, o->help);
+		if (option_spelling(o->name) != o->name)
+			put_fish_option(out, when, option_spelling(o->name), words, o->arg,
+					o->help);
 	}
 }
 
@@ -785,41 +789,46 @@ static const char *fish_alone(const struct command *c, struct arena *mem)
 	return when;
 }
 
+/* `group` is the first of the command's two words, or an alias of it. */
+static void put_fish_command(struct buf *out, const struct command *c, const char *group,
+			     struct arena *mem)
+{
+	const char *verb = c->words + first_word(c->words) + (*group != 0);
+	const char *when = *group ? arena_printf(mem,
+						 "__fish_seen_subcommand_from %s; and "
+						 "__fish_seen_subcommand_from %s",
+						 group, verb)
+				  : fish_alone(c, mem);
+
+	if (group_at((size_t)(c - commands)))
+		buf_printf(out, "complete -c pinfold -f -n __fish_use_subcommand -a '%s'\n", group);
+	if (*group)
+		buf_printf(out,
+			   "complete -c pinfold -f -n '__fish_seen_subcommand_from %s; and "
+			   "not __fish_seen_subcommand_from %s' -a '%s' -d '",
+			   group, siblings(c, mem), verb);
+	else
+		buf_printf(out, "complete -c pinfold -f -n __fish_use_subcommand -a '%s' -d '",
+			   verb);
+	put_fish_text(out, c->help);
+	buf_add_str(out, "'\n");
+	if (option_choices(c->args, mem))
+		buf_printf(out, "complete -c pinfold -f -n '%s' -a '%s'\n", when,
+			   option_choices(c->args, mem));
+	put_fish_options(out, c, when);
+}
+
 static void put_fish(struct buf *out)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
 	buf_add_str(out, "# fish completion of pinfold: pinfold completion fish | source\n");
-	for (size_t i = 0; i < n_commands; i++) {
-		const struct command *c = &commands[i];
-		size_t n = first_word(c->words);
-		const char *when;
+	for (const struct command *c = commands; c < commands + n_commands; c++) {
+		const char *group = arena_printf(mem, "%.*s", (int)first_word(c->words), c->words);
 
-		if (group_at(i))
-			buf_printf(out,
-				   "complete -c pinfold -f -n __fish_use_subcommand -a '%.*s'\n",
-				   (int)n, c->words);
-		if (n)
-			buf_printf(
-				out,
-				"complete -c pinfold -f -n '__fish_seen_subcommand_from %.*s; and "
-				"not __fish_seen_subcommand_from %s' -a '%s' -d '",
-				(int)n, c->words, siblings(c, mem), c->words + n + 1);
-		else
-			buf_printf(out,
-				   "complete -c pinfold -f -n __fish_use_subcommand -a '%s' -d '",
-				   c->words);
-		put_fish_text(out, c->help);
-		buf_add_str(out, "'\n");
-		when = n ? arena_printf(mem,
-					"__fish_seen_subcommand_from %.*s; and "
-					"__fish_seen_subcommand_from %s",
-					(int)n, c->words, c->words + n + 1)
-			 : fish_alone(c, mem);
-		if (option_choices(c->args, mem))
-			buf_printf(out, "complete -c pinfold -f -n '%s' -a '%s'\n", when,
-				   option_choices(c->args, mem));
-		put_fish_options(out, c, when);
+		put_fish_command(out, c, group, mem);
+		if (strcmp(group, command_word("peer")) == 0)
+			put_fish_command(out, c, "peer", mem);
 	}
 	put_fish_config(out);
 }

@@ -8,7 +8,7 @@ const struct help_section help_sections[] = {
 	  { "add", "publish", "cat", "get", "ls", "link", "pin", "follow", "gateway", "watch",
 	    "console" } },
 	{ "Nodes and health",
-	  { "status", "peer", "drift", "rebalance", "resume", "slo", "buckets", "throttle" } },
+	  { "status", "node", "drift", "rebalance", "resume", "slo" } },
 	{ "Owners and access",
 	  { "owner", "key", "role", "policy", "login", "logout", "session", "totp", "auth",
 	    "deny", "audit" } },

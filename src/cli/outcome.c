@@ -14,13 +14,13 @@ static const struct outcome for_each_argument[] = {
 	{ "pin update", "Updated pin {}." },
 	{ "pin retry", "Retrying the failed copies of pin {}." },
 	{ "pin rm", "Removed pin {}." },
-	{ "peer set", "Updated node {}." },
-	{ "peer drain", "Started to drain node {}." },
-	{ "peer pause", "Paused node {}; it gets no new copies." },
-	{ "peer resume", "Returned node {} to service." },
-	{ "peer gc", "Scheduled a garbage collection on node {}." },
-	{ "peer unbind", "Unbound node {} from its worker." },
-	{ "peer rm", "Removed node {}." },
+	{ "node set", "Updated node {}." },
+	{ "node drain", "Started to drain node {}." },
+	{ "node pause", "Paused node {}; it gets no new copies." },
+	{ "node resume", "Returned node {} to service." },
+	{ "node gc", "Scheduled a garbage collection on node {}." },
+	{ "node unbind", "Unbound node {} from its worker." },
+	{ "node rm", "Removed node {}." },
 	{ "key revoke", "Revoked key {}." },
 	{ "session revoke", "Revoked session {}." },
 	{ "owner set", "Updated owner {}." },
@@ -32,7 +32,7 @@ static const struct outcome for_each_argument[] = {
 
 static const struct outcome for_the_command[] = {
 	{ "follow add", "Following {}." },
-	{ "peer add", "Added the node." }, /* its URL may hold a password */
+	{ "node add", "Added the node." }, /* its URL may hold a password */
 	{ "key rotate", "Rotated key {}." },
 	{ "logout", "Signed out." },
 	{ "totp disable", "Removed the second factor." },

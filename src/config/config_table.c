@@ -645,7 +645,7 @@ const struct option_row option_rows[] = {
 		    "other. This can carry it out of a private swarm."),
 
 	INT("worker.max_fetches", worker.max_fetches, "10", "1", "1000",
-	    "Concurrent fetches per node, unless set with `peer set --max-fetches`. Owners with no "
+	    "Concurrent fetches per node, unless set with `node set --max-fetches`. Owners with no "
 	    "fetch running may exceed this limit by up to 50 %."),
 	INT("worker.max_patient", worker.max_patient, "64", "0", "10000",
 	    "Slow or stalled fetches per node that may continue without counting towards "
@@ -674,7 +674,7 @@ const struct option_row option_rows[] = {
 	    "Maximum pending pins and unpins per node kept in memory. The rest wait in the store."),
 	INT("worker.gc_percent", worker.gc_percent, "0", "0", "100",
 	    "Run garbage collection when a repository is this full, in percent; 0 means only on "
-	    "`peer gc`."),
+	    "`node gc`."),
 	DURATION("worker.gc_pause", worker.gc_pause_us, "6h", "1s", "30d",
 		 "Minimum time between two automatic garbage collections on a node."),
 	DURATION("scrub.interval", scrub.interval_us, "30d", "0s", "3650d",

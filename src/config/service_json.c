@@ -56,7 +56,7 @@ static const struct reason reasons[] = {
 	{ "monitor", "Pinfold probes the nodes itself; see the peer.* options." },
 	{ "observations", "Pinfold serves /metrics and reads the OTEL_* variables." },
 	{ "allocator", "Pinfold spreads copies over zones and skips full nodes." },
-	{ "cluster.peername", "Name the node with `pinfold peer set --name`." },
+	{ "cluster.peername", "Name the node with `pinfold node set --name`." },
 };
 
 struct converter {

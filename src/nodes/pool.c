@@ -237,7 +237,7 @@ bool node_pool_borrow_several(struct node_pool *pool, const struct node_needs *n
 	if (out->never_had_node)
 		out->refusal =
 			"No Kubo node has ever answered. Start one with `ipfs daemon --init`, "
-			"and name it with --kubo URL or `pinfold peer add URL`. `pinfold peer "
+			"and name it with --kubo URL or `pinfold node add URL`. `pinfold node "
 			"ls` shows why a named node does not answer.";
 	else
 		out->refusal =

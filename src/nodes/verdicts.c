@@ -66,8 +66,8 @@ static struct node_result judge_identity(const struct judge *j)
 			     "%s has a clone: another repository answers with its peer ID, and is "
 			     "ignored.",
 			     j->peer),
-		"`pinfold peer ls` shows the clone's URL. Give it its own identity with a new "
-		"`ipfs init`, or remove it with `pinfold peer rm URL` or from the configuration.");
+		"`pinfold node ls` shows the clone's URL. Give it its own identity with a new "
+		"`ipfs init`, or remove it with `pinfold node rm URL` or from the configuration.");
 }
 
 /* node_findings_compare() fails a node whose *import differs from that of the others. */

@@ -87,7 +87,7 @@ static bool judge(const struct documents *docs, struct nodes *nodes, const struc
 		err, ERR_INVALID,
 		"This node has the ID of node %" PRIu32 " but not its pins, so it is another "
 		"repository. Give it its own identity with a new `ipfs init`. If it replaces "
-		"that node, first run `pinfold peer rm %" PRIu32 " --lost`.",
+		"that node, first run `pinfold node rm %" PRIu32 " --lost`.",
 		peer_no, peer_no);
 }
 

@@ -41,12 +41,12 @@ static bool check_stored(const struct documents *docs, uint32_t peer_no, const c
 	if (!bound)
 		return err_set(err, ERR_DENIED,
 			       "node %u is no longer registered to this worker, for example after "
-			       "`pinfold peer unbind`; restart the worker to register it",
+			       "`pinfold node unbind`; restart the worker to register it",
 			       peer_no);
 	return strcmp(bound, credential) == 0 ||
 	       err_set(err, ERR_DENIED,
 		       "node %u is bound to another worker's key or certificate; to move it here, "
-		       "run `pinfold peer unbind %u`",
+		       "run `pinfold node unbind %u`",
 		       peer_no, peer_no);
 }
 

@@ -192,8 +192,8 @@ enum exit_code cmd_owner_set(struct invocation *in)
 	if (code)
 		return code;
 	if (json_object_size(body) == 0)
-		return usage_error(
-			in, "nothing to set; pass an option such as --replicas or --max-pins");
+		return usage_error(in,
+				   "nothing to set; pass an option such as --copies or --max-pins");
 	code = client_open(in, &client);
 	if (code)
 		return code;

@@ -38,7 +38,7 @@ void print_peer_faults(struct arena *mem, const json_t *reply)
 		}
 	}
 	if (any)
-		puts("`pinfold peer check` checks again and shows the remedies.");
+		puts("`pinfold node check` checks again and shows the remedies.");
 }
 
 static void print_checks(struct arena *mem, const json_t *peer)

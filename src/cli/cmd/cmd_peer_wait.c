@@ -122,8 +122,8 @@ static enum exit_code wait_drained(struct client *client, const char *peer, int6
 		return EXIT_FAILED;
 	}
 	(void)fprintf(stderr,
-		      "Node %s is empty. Remove it with `pinfold peer rm %s`.\nBefore you erase "
-		      "it, `pinfold peer verify --deep` on the other nodes shows that their copies "
+		      "Node %s is empty. Remove it with `pinfold node rm %s`.\nBefore you erase "
+		      "it, `pinfold node verify --deep` on the other nodes shows that their copies "
 		      "are whole.\n",
 		      peer, peer);
 	return EXIT_DONE;

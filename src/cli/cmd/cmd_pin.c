@@ -152,7 +152,7 @@ static void print_shortage(struct arena *mem, const json_t *pin)
 	       member(mem, pin, "missing_copies", "?"), some && !others ? "other " : "",
 	       node_word(),
 	       json_integer_value(json_object_get(pin, "missing_copies")) > 1 ? "them" : "it",
-	       some || others ? "" : "; see `pinfold peer ls`");
+	       some || others ? "" : "; see `pinfold node ls`");
 	json_array_foreach(peers, i, peer)
 	{
 		const char *cells[] = { member_peer(mem, peer), member(mem, peer, "reason", "?") };

@@ -13,7 +13,7 @@ static const struct objective {
 	const char *next_step;
 } objectives[] = {
 	{ "pin_latency", "Request to pinned, p95", "pins", " s", 1,
-	  "Pins are slow. Check the nodes with `pinfold peer ls` and the backlog with `pinfold "
+	  "Pins are slow. Check the nodes with `pinfold node ls` and the backlog with `pinfold "
 	  "drift`." },
 	{ "assign_latency", "Assignment to pinned, p95", "copies", " s", 1,
 	  "Nodes are slow to pin. List the waiting copies with `pinfold drift`." },

@@ -321,7 +321,7 @@ enum exit_code cmd_drift(struct invocation *in)
 	if (foreign && is_given(in, "limit"))
 		return usage_error(in, "--limit cannot be combined with --foreign");
 	if (!foreign && is_given(in, "peer"))
-		return usage_error(in, "--peer requires --foreign");
+		return usage_error(in, "--node requires --foreign");
 	if ((held_back || release) && (foreign || is_given(in, "limit")))
 		return usage_error(
 			in, "--held-back and --release cannot be used with --foreign or --limit.");

@@ -411,7 +411,7 @@ static void print_counts(const struct import *m, bool json)
 			" pins came from `ipfs-cluster-ctl status`, which has no "
 			"replication factors, mode or expiry. Each gets 1 copy. Import the "
 			"output of "
-			"`pin ls` instead, or pass --replicas.\n",
+			"`pin ls` instead, or pass --copies.\n",
 			m->from_status);
 	if (m->sharded > 0)
 		fprintf(stderr,
@@ -473,7 +473,7 @@ static enum exit_code read_peers(const struct invocation *in, struct overrides *
 	out->allocations.at = arena_new_array(in->mem, struct slice, texts.n + 1);
 	for (size_t i = 0; i < texts.n; i++) {
 		if (!peer_id_parse(slice_str(texts.items[i]), &id, &err))
-			return usage_error(in, "--peer: %s", err.text);
+			return usage_error(in, "--node: %s", err.text);
 		out->allocations.at[out->allocations.n++] = arena_copy(in->mem, peer_id_slice(&id));
 	}
 	return EXIT_DONE;

@@ -45,7 +45,7 @@ void print_drain_blockers(struct client *client, const char *peer)
 	}
 	if (too_few && !is_given(client->in, "allow-fewer"))
 		(void)fprintf(stderr,
-			      "Add a node, or run `pinfold peer drain %s --allow-fewer` to finish "
+			      "Add a node, or run `pinfold node drain %s --allow-fewer` to finish "
 			      "once every other eligible node, at least one, has a copy.\n",
 			      peer);
 }
@@ -85,7 +85,7 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 	if (!list && (n > 0 || cursor))
 		(void)fprintf(stderr,
 			      " They fail unless somebody else provides their content. List them "
-			      "with `pinfold peer rm %s --lost --dry-run`.",
+			      "with `pinfold node rm %s --lost --dry-run`.",
 			      peer);
 	(void)fputc('\n', stderr);
 	return EXIT_DONE;

@@ -70,7 +70,7 @@ enum exit_code migration_require_node(const struct migration *m, struct slice id
 	fprintf(stderr,
 		"pinfold: The source uses the Kubo node %.*s, which this server does not have. Add "
 		"it "
-		"with `pinfold peer add URL`, or pass --skip-missing-nodes to fetch its content "
+		"with `pinfold node add URL`, or pass --skip-missing-nodes to fetch its content "
 		"again.\n",
 		SLICE_FMT(peer_text_of(id, m->in->mem)));
 	return EXIT_FAILED;

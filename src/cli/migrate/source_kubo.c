@@ -182,7 +182,7 @@ enum exit_code source_kubo(struct migration *m, const char *from)
 	else if (!s.is_ours && m->mode != MIGRATION_VERIFY)
 		fputs("warning: The source is not a node of this server, so its content will be "
 		      "fetched. "
-		      "To keep it in place, run `pinfold peer add` first.\n",
+		      "To keep it in place, run `pinfold node add` first.\n",
 		      stderr);
 	m->source = s.id.len > 0 ? peer_text_of(s.id, mem)
 				 : slice_str(config_kubo_shown(node.url, mem));

@@ -25,13 +25,13 @@ static const char *remedy_for_collection(const struct job_failure *f, struct are
 
 	if (outcome != KUBO_CORRUPT && outcome != KUBO_NOT_LOCAL)
 		return arena_printf(mem,
-				    "Remove the cause, and run `pinfold peer gc %" PRIu32
+				    "Remove the cause, and run `pinfold node gc %" PRIu32
 				    " --wait`.",
 				    f->peer);
 	return arena_printf(
 		mem,
 		"A pin on the node had a damaged block. When the node has no damaged copies left, "
-		"run `pinfold peer gc %" PRIu32
+		"run `pinfold node gc %" PRIu32
 		" --wait`. If it still fails, see the manual's page \"Scrubbing and repair\".",
 		f->peer);
 }
@@ -39,7 +39,7 @@ static const char *remedy_for_collection(const struct job_failure *f, struct are
 static const char *remedy_for_check(const struct job_failure *f, struct arena *mem)
 {
 	return arena_printf(mem,
-			    "Remove the cause, and run `pinfold peer verify %" PRIu32 "%s --wait`.",
+			    "Remove the cause, and run `pinfold node verify %" PRIu32 "%s --wait`.",
 			    f->peer, strcmp(f->job, JOB_DROP) == 0 ? " --deep" : "");
 }
 
@@ -50,7 +50,7 @@ static const char *remedy_for_unpin(const struct job_failure *f, struct arena *m
 	return arena_printf(
 		mem,
 		"Kubo cannot unpin a CID that is on its own deny list. Remove the entry from the "
-		"node's .deny file, restart Kubo, and run `pinfold peer verify %" PRIu32
+		"node's .deny file, restart Kubo, and run `pinfold node verify %" PRIu32
 		" --wait`. Then add the entry again.",
 		f->peer);
 }

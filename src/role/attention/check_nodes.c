@@ -80,7 +80,7 @@ static bool is_url_in_use(const struct check_step *step, struct slice url)
 static const char *remedy_if_gone(struct check_step *step, const struct peer_row *row)
 {
 	const char *command =
-		arena_printf(step->mem, "`pinfold peer rm %" PRIu32 " --lost`", row->peer_no);
+		arena_printf(step->mem, "`pinfold node rm %" PRIu32 " --lost`", row->peer_no);
 	const struct slice name = check_node_subject(row, step->mem).name;
 	struct worker_node node;
 	const bool is_managed = nodes_get(step->options->nodes, row->peer_no, &node);
@@ -241,7 +241,7 @@ static void add_if_shared(struct check_step *step, const struct peer_row *row, s
 			 arena_printf(step->mem,
 				      "If that was this server's store, start it on the right data "
 				      "directory or restore a backup. Otherwise stop the other "
-				      "installation, and run `pinfold peer verify %" PRIu32
+				      "installation, and run `pinfold node verify %" PRIu32
 				      " --acknowledge %.*s`.",
 				      row->peer_no, SLICE_FMT(id)));
 		return;

@@ -179,7 +179,7 @@ bool walks_step(struct walks *walks, struct arena *mem, struct err *err)
 	if (w->at.pb < w->at.end_pb)
 		return true;
 	if (w->cids > 0)
-		log_info("rechecked the placement of %zu CIDs after node %u (see `pinfold peer "
+		log_info("rechecked the placement of %zu CIDs after node %u (see `pinfold node "
 			 "ls`) changed state",
 			 w->cids, w->peer_no);
 	end(walks, w);

@@ -99,7 +99,7 @@ static bool postpone(struct node *node, struct err *err)
 {
 	log_warn("garbage collection on node %u is postponed until a fetch ends whose blocks its "
 		 "MFS cannot protect; "
-		 "`pinfold peer gc --force` deletes them",
+		 "`pinfold node gc --force` deletes them",
 		 node->peer_no);
 	node->gc.phase = GC_NONE;
 	node->gc.is_postponed = true;
@@ -240,7 +240,7 @@ static const char *advice(const struct node *node)
 		return "; Kubo cannot collect while a damaged pin lacks an inner block, so repair "
 		       "or remove such pins";
 	if (node->protection.n > 0 && !node->gc.force)
-		return "; if unfinished content causes this, `pinfold peer gc --force` deletes it";
+		return "; if unfinished content causes this, `pinfold node gc --force` deletes it";
 	return "";
 }
 

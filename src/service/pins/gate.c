@@ -252,7 +252,7 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 		return refuse(out, PINS_QUOTA,
 			      "this owner's failed fetches and uploads have left more than "
 			      "owner.max_leftover on the nodes; an administrator must run `pinfold "
-			      "peer gc`");
+			      "node gc`");
 	if (gate->options->shared && wanted > taken && !gate->usage_is_fresh) {
 		if (!owners_refresh(gate->owners, quotas, err))
 			return false;

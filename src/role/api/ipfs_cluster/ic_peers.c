@@ -106,7 +106,7 @@ bool ic_add_peer(struct call *c, struct err *err)
 		return reply_json(c, 200);
 	}
 	return reply_error(c, API_INVALID,
-			   "peer_id is not a known node; add one with `pinfold peer add URL`");
+			   "peer_id is not a known node; add one with `pinfold node add URL`");
 }
 
 /* Like ipfs-cluster, this moves the peer's pins elsewhere.  The node stays listed as draining. */

@@ -64,7 +64,7 @@ static bool begin_list(struct stream *s, struct err *err)
 	if (!options.kubo)
 		return err_set(err, ERR_UNAVAILABLE,
 			       "this server has no RPC URL for the node; add it with "
-			       "`pinfold peer add`");
+			       "`pinfold node add`");
 	return foreign_new(&options, &s->list, err);
 }
 

@@ -97,5 +97,5 @@ bool v1_gc_peer(struct call *c, struct err *err)
 	}
 	return reply_error(c, API_CONFLICT,
 			   "the Kubo node is down, or this server has no RPC URL for it; see "
-			   "`pinfold peer ls`");
+			   "`pinfold node ls`");
 }

@@ -723,7 +723,7 @@ bool v1_remove_peer(struct call *c, struct err *err)
 				c, API_CONFLICT,
 				arena_printf(c->mem,
 					     "Node %u still has copies. Move them with `pinfold "
-					     "peer drain %u --wait`, or use `pinfold peer rm "
+					     "node drain %u --wait`, or use `pinfold node rm "
 					     "--lost` if the node is gone.",
 					     row->peer_no, row->peer_no));
 		was = wish_text(c, row);
@@ -882,7 +882,7 @@ static bool row_of(struct call *c, uint32_t peer_no, struct peer_row **out, stru
 	}
 	return err_set(err, ERR_INTERNAL,
 		       "the node was added, but its record is not in the store yet; check `pinfold "
-		       "peer ls`");
+		       "node ls`");
 }
 
 bool v1_add_peer(struct call *c, struct err *err)
