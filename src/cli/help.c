@@ -65,9 +65,14 @@ static size_t first_word(const char *words)
 	return strchr(words, ' ') ? strcspn(words, " ") : 0;
 }
 
-static bool is_of_topic(const struct command *c, const char *word)
+/* A section that names a whole command takes it out of its group. */
+static bool is_of_topic(const struct command *c, const char *topic)
 {
-	return strcspn(c->words, " ") == strlen(word) && starts_with(c->words, word);
+	for (size_t i = 0; i < n_help_sections; i++)
+		for (const char *const *named = help_sections[i].topics; *named; named++)
+			if (strcmp(*named, c->words) == 0)
+				return strcmp(*named, topic) == 0;
+	return first_word(c->words) == strlen(topic) && starts_with(c->words, topic);
 }
 
 static void put_command(struct buf *out, const struct command *c, struct arena *mem)

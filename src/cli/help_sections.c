@@ -16,10 +16,12 @@ const struct help_section help_sections[] = {
 	  { "usage", "price", "invoice", "payment", "account", "seller", "billing",
 	    "webhook" } },
 	{ "Servers and the store",
-	  { "up", "cluster", "worker", "config", "store", "offsite", "migrate", "clock", "schema",
-	    "cql", "bus", "model", "bench" } },
+	  { "up", "cluster", "worker", "config", "store", "offsite", "migrate", "schema" } },
 	{ "Help",
 	  { "help", "doc", "completion", "version" } },
+	{ "Rarely needed",
+	  { "buckets", "throttle", "model", "bench", "cql", "bus", "schema stripes", "clock",
+	    "billing resume" } },
 };
 /* clang-format on */
 const size_t n_help_sections = ARRAY_LEN(help_sections);

@@ -7,7 +7,8 @@
 
 struct help_section {
 	const char *title;
-	const char *topics[HELP_TOPICS_MAX + 1]; /* first words of commands; ends with NULL */
+	const char
+		*topics[HELP_TOPICS_MAX + 1]; /* commands, or their first words; ends with NULL */
 };
 
 extern const struct help_section help_sections[];
