@@ -100,6 +100,7 @@ const struct command commands[] = {
 		       { "replace", "ID|NAME",
 			 "Replace this pin and inherit its settings. Its copies stay until the new "
 			 "ones are pinned." },
+		       { "create", NULL, "With --replace: create the pin if none has that name." },
 		       { "only-hash", NULL, "Print the CID and store nothing; -n for short." },
 		       { "quieter", NULL, "Print only the CID of each pin; -Q for short." },
 		       { "profile", "NAME", "Import profile: unixfs-v0-2015 or unixfs-v1-2025. Default: the server's upload.profile." },

@@ -246,6 +246,9 @@ static bool request_pin(struct upload *u, struct root *root, bool dry_run, struc
 		return false;
 	if (u->status.result.outcome != PINS_DONE)
 		u->status.state = UPLOAD_REFUSED;
+	if (u->status.result.outcome == PINS_NOT_FOUND && u->request.options.replaced)
+		u->status.result.why = "the pin was replaced or removed meanwhile by another call, "
+				       "so this upload has changed nothing";
 	return true;
 }
 

@@ -128,6 +128,10 @@ static void add_names(const struct adding *a, struct upload *u, struct buf *quer
 
 	if (is_given(a->in, "name") || a->replaced || is_given(a->in, "only-hash"))
 		return;
+	if (is_given(a->in, "create")) {
+		add_param(u->send.client, query, "name", given(a->in, "replace"));
+		return;
+	}
 	if (u->n == 1 && (name = default_name(u->paths[0], mem)))
 		add_param(u->send.client, query, "name", name);
 	if (u->n == 1 || !is_given(a->in, "car"))
@@ -497,13 +501,10 @@ static enum exit_code check_paths(const struct invocation *in)
 static enum exit_code check_options(const struct invocation *in, size_t together)
 {
 	static const char *const conflicts[][2] = {
-		{ "car", "wrap" },
-		{ "car", "recursive" },
-		{ "car", "only-hash" },
-		{ "only-hash", "replace" },
-		{ "only-hash", "wait" },
-		{ "quieter", "json" },
-		{ "raw-leaves", "no-raw-leaves" },
+		{ "car", "wrap" },      { "car", "recursive" },
+		{ "car", "only-hash" }, { "only-hash", "replace" },
+		{ "create", "name" },   { "only-hash", "wait" },
+		{ "quieter", "json" },  { "raw-leaves", "no-raw-leaves" },
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(conflicts); i++)
@@ -512,6 +513,8 @@ static enum exit_code check_options(const struct invocation *in, size_t together
 					   conflicts[i][1]);
 	if (is_given(in, "timeout") && !is_given(in, "wait"))
 		return usage_error(in, "--timeout needs --wait");
+	if (is_given(in, "create") && !is_given(in, "replace"))
+		return usage_error(in, "--create needs --replace NAME");
 	if (is_given(in, "root") && !is_given(in, "car"))
 		return usage_error(in, "--root needs --car");
 	if (is_given(in, "replace") && together < in->n_args)
@@ -607,6 +610,8 @@ enum exit_code cmd_add(struct invocation *in)
 	a.query = shared_query(&a, options);
 	a.builds = ask_for_settings(&a);
 	code = upload_each(&a, together);
+	if (!a.replaced && code != EXIT_UNREACHABLE)
+		pin_replace_note_shared_name(&client, made);
 	if (is_new)
 		say_new_owner(&client, client.owner);
 	until_us = wait_end(in);

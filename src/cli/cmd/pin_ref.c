@@ -61,9 +61,8 @@ enum exit_code pin_ref_list_named(struct client *client, const char *name, json_
 	return EXIT_DONE;
 }
 
-/* `pins` is not empty. */
-static enum exit_code only_one(struct client *client, const char *ref, const json_t *pins,
-			       const char **id)
+enum exit_code pin_ref_only_one(struct client *client, const char *ref, const json_t *pins,
+				const char **id)
 {
 	struct arena *mem = client->in->mem;
 
@@ -75,9 +74,11 @@ static enum exit_code only_one(struct client *client, const char *ref, const jso
 	for (size_t i = 0; i < json_array_size(pins) && i < IDS_MAX; i++) {
 		const json_t *pin = json_array_get(pins, i);
 
-		fprintf(stderr, "  %s  %s  %s\n", member(mem, pin, "id", "?"),
-			member(mem, pin, "status", "?"),
-			text_cleaned(member(mem, pin, "name", ""), mem));
+		fprintf(stderr, "  %s  %s  %.19sZ  %s  %s\n    %s\n", member(mem, pin, "id", "?"),
+			member(mem, pin, "status", "?"), member(mem, pin, "created", "?"),
+			member_size(mem, pin, "size"),
+			text_cleaned(member(mem, pin, "name", ""), mem),
+			text_cleaned(member(mem, pin, "cid", "?"), mem));
 	}
 	return EXIT_FAILED;
 }
@@ -225,7 +226,7 @@ static enum exit_code by_cid(struct client *client, const char *cid, enum ref_us
 		*id = most_readable(pins, mem);
 		return EXIT_DONE;
 	}
-	code = only_one(client, cid, pins, id);
+	code = pin_ref_only_one(client, cid, pins, id);
 	if (json_array_size(pins) > IDS_MAX)
 		fprintf(stderr, "  and more: pinfold pin ls --cid %s --all\n", cid);
 	if (code)
@@ -247,7 +248,7 @@ static enum exit_code by_name(struct client *client, const char *name, const cha
 		can_be_name(name) ? pin_ref_list_named(client, name, pins) : EXIT_DONE;
 
 	*id = NULL;
-	return code || json_array_size(pins) == 0 ? code : only_one(client, name, pins, id);
+	return code || json_array_size(pins) == 0 ? code : pin_ref_only_one(client, name, pins, id);
 }
 
 /* It may be a mistyped CID, so the reason why it is none is shown too. */

@@ -37,5 +37,9 @@ enum exit_code pin_ref_with_path(struct client *client, const char *text, const 
 /* Appends pins of that name to the array `found`; at least two if there are several. */
 enum exit_code pin_ref_list_named(struct client *client, const char *name, json_t *found);
 
+/* The id of the only one of `pins`, which is not empty.  If there are several, it lists them and fails. */
+enum exit_code pin_ref_only_one(struct client *client, const char *ref, const json_t *pins,
+				const char **id);
+
 /* Tells an admin who gave no --owner which other owners have a pin of this id or CID. */
 void pin_ref_say_owners(struct client *client, const char *ref);

@@ -4,6 +4,8 @@
 #include "cli/table.h"
 #include "model/ulid.h"
 
+#define NAMES_CHECKED 5 /* of one command, because each is a search */
+
 enum exit_code pin_replace_find(struct client *client, const char *what, const char **id)
 {
 	CLEANUP(json) json_t *found = json_array();
@@ -20,14 +22,53 @@ enum exit_code pin_replace_find(struct client *client, const char *what, const c
 	code = pin_ref_list_named(client, what, found);
 	if (code)
 		return code;
-	if (json_array_size(found) != 1) {
-		fprintf(stderr, "pinfold: --replace: %s named \"%s\". %s\n",
-			json_array_size(found) ? "Several pins are" : "No pin is",
-			text_cleaned(what, mem),
-			json_array_size(found) ? "Choose one by its id."
-					       : "Use --name for a new pin.");
-		return EXIT_FAILED;
+	if (json_array_size(found) > 0)
+		return pin_ref_only_one(client, what, found, id);
+	*id = NULL;
+	if (is_given(client->in, "create"))
+		return EXIT_DONE;
+	(void)fprintf(stderr,
+		      "pinfold: --replace: No pin is named \"%s\". Add --create to create it.\n",
+		      text_cleaned(what, mem));
+	return EXIT_FAILED;
+}
+
+json_t *pin_replace_namesakes(struct client *client, const json_t *pin)
+{
+	struct arena *mem = client->in->mem;
+	const char *name = member(mem, pin, "name", "");
+	CLEANUP(json) json_t *page = NULL;
+	json_t *others = json_array(), *other;
+	size_t i;
+
+	if (*name)
+		page = client_try_get(client, arena_printf(mem, "/v1/pins?limit=3&name=%s",
+							   client_escape(client, name)));
+	json_array_foreach(json_object_get(page, "pins"), i, other)
+	{
+		if (!json_equal(json_object_get(other, "id"), json_object_get(pin, "id")))
+			json_array_append(others, other);
 	}
-	*id = member(mem, json_array_get(found, 0), "id", "");
-	return EXIT_DONE;
+	return others;
+}
+
+void pin_replace_note_shared_name(struct client *client, const json_t *pins)
+{
+	struct arena *mem = client->in->mem;
+
+	for (size_t i = 0; i < json_array_size(pins) && i < NAMES_CHECKED; i++) {
+		CLEANUP(json)
+		json_t *others = pin_replace_namesakes(client, json_array_get(pins, i));
+		const json_t *other = json_array_get(others, 0);
+
+		if (!other)
+			continue;
+		(void)fprintf(
+			stderr,
+			"note: The name \"%s\" is also in use by pin %s, so commands need an id to "
+			"tell them apart. To upload a new version of a pin, use --replace.\n",
+			text_cleaned(member(mem, other, "name", ""), mem),
+			member(mem, other, "id", "?"));
+		return;
+	}
 }

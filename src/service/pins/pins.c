@@ -161,7 +161,9 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 		return false;
 	verb_check_ask(&v, v.entries, ask, false);
 	if (replaced && !v.entries->row && !v.entries->settled)
-		verb_settle(v.entries, PINS_NOT_FOUND, "the pin to replace does not exist");
+		verb_settle(v.entries, PINS_NOT_FOUND,
+			    "the pin to replace does not exist; it may have been replaced or "
+			    "removed meanwhile");
 	if (replaced && !v.entries->settled)
 		inherit(&v, v.entries, v.entries->row);
 	ok = (replaced || take_gateway_default(&v, v.entries, err)) &&
