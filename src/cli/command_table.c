@@ -279,6 +279,7 @@ const struct command commands[] = {
 			 "How --name is compared; i ignores case. Default: exact." },
 		       { "tag", "TAG", "Only pins with this tag; if repeated, with all of them." },
 		       ALL_OWNERS_OPTION("Apply the filters to all owners. Requires a role for all owners."),
+		       { "replace", NULL, "Put a replaced pin back in place of its successor." },
 		       { "ttl", "DURATION", "A new time to live. An expired pin needs this or --expires." },
 		       PIN_EXPIRES,
 		       { "dry-run", NULL, "List the pins, and restore none." },

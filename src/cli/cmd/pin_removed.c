@@ -5,12 +5,14 @@
 #include "cli/ask.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_ref.h"
+#include "cli/cmd/pin_replace.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
 #include "model/cid.h"
 #include "model/duration.h"
 #include "model/lost_found.h"
+#include "model/origin_url.h"
 #include "model/pin_settings.h"
 #include "model/time_text.h"
 #include "json/json_reader.h"
@@ -200,10 +202,9 @@ static enum exit_code restore_matches(void *ctx, json_t *records)
 
 /* ---- by reference ---- */
 
-/* Replaces a pin whose content has not arrived by the content that it still keeps. */
-static enum exit_code go_back(struct restore *r, const json_t *pin)
+/* Replaces a pin by an earlier version: a removed pin, or the content that the pin still keeps. */
+static enum exit_code go_back(struct restore *r, const json_t *pin, const json_t *kept)
 {
-	const json_t *kept = json_object_get(pin, "kept");
 	struct arena *mem = r->client.in->mem;
 	CLEANUP(json) json_t *made = NULL;
 	CLEANUP(json)
@@ -222,6 +223,8 @@ static enum exit_code go_back(struct restore *r, const json_t *pin)
 		if (json_object_get(kept, s->name))
 			json_object_set(body, s->name, json_object_get(kept, s->name));
 	}
+	if (json_object_get(kept, ORIGIN_URLS))
+		json_object_set(body, ORIGIN_URLS, json_object_get(kept, ORIGIN_URLS));
 	if (json_object_size(r->expiry) > 0)
 		json_object_del(body, "expires");
 	json_object_update(body, r->expiry);
@@ -293,16 +296,75 @@ static json_t *waiting_pin_named(struct client *client, const char *ref)
 	return waiting_pin(client, member(mem, json_array_get(pins, 0), "id", ""));
 }
 
+/* The live pins that stand in the place of a removed one: its replacement, or else those with its name. */
+static json_t *successors_of(struct client *client, const json_t *record)
+{
+	struct arena *mem = client->in->mem;
+	const char *id = member(mem, record, "replaced_by", NULL);
+	json_t *next = id ? client_try_get(client, arena_printf(mem, "/v1/pins/%s", id)) : NULL;
+
+	return next ? json_pack("[o]", next) : pin_replace_namesakes(client, record);
+}
+
+static enum exit_code replace_successor(struct restore *r, const json_t *record,
+					const json_t *successors)
+{
+	struct arena *mem = r->client.in->mem;
+	const json_t *successor = json_array_get(successors, 0);
+	const char *restored = member(mem, record, "restored_as", NULL), *id;
+	CLEANUP(json) json_t *live = NULL;
+	enum exit_code code =
+		pin_ref_only_one(&r->client, member(mem, record, "name", ""), successors, &id);
+
+	if (code)
+		return code;
+	if (json_equal(json_object_get(successor, "cid"), json_object_get(record, "cid"))) {
+		r->existed++;
+		return EXIT_DONE;
+	}
+	if (restored)
+		live = client_try_get(&r->client, arena_printf(mem, "/v1/pins/%s", restored));
+	if (!live)
+		return go_back(r, successor, record);
+	(void)fprintf(stderr,
+		      "pinfold: The old version is pinned again already, as %s. Remove its "
+		      "successor with `pinfold pin rm %s`.\n",
+		      restored, id);
+	return EXIT_FAILED;
+}
+
+static enum exit_code restore_record(struct restore *r, json_t *record)
+{
+	CLEANUP(json) json_t *records = json_pack("[O]", record);
+	CLEANUP(json)
+	json_t *successors =
+		is(record, "cause", "follow") ? NULL : successors_of(&r->client, record);
+	const char *id = member(r->client.in->mem, json_array_get(successors, 0), "id", NULL);
+	const size_t made_before = json_array_size(r->made);
+	enum exit_code code;
+
+	if (id && is_given(r->client.in, "replace"))
+		return replace_successor(r, record, successors);
+	code = restore_records(r, records);
+	if (id && json_array_size(r->made) > made_before)
+		(void)fprintf(stderr,
+			      "note: Both versions are pinned now, and a name that they share is "
+			      "ambiguous. Remove the other one with `pinfold pin rm %s`. `pinfold "
+			      "pin restore --replace` does both in one step.\n",
+			      id);
+	return code;
+}
+
 /* Of several removed pins with that CID or name, it takes the one that ended last. */
 static enum exit_code restore_ref(struct restore *r, const char *ref)
 {
 	struct arena *mem = r->client.in->mem;
 	CLEANUP(json) json_t *waiting = waiting_pin_named(&r->client, ref);
-	CLEANUP(json) json_t *record = NULL, *records = NULL;
+	CLEANUP(json) json_t *record = NULL;
 	enum exit_code code;
 
 	if (waiting)
-		return go_back(r, waiting);
+		return go_back(r, waiting, json_object_get(waiting, "kept"));
 	code = each_removed(&r->client, ref_query(&r->client, ref), keep_last, &record);
 	if (code)
 		return code;
@@ -317,9 +379,8 @@ static enum exit_code restore_ref(struct restore *r, const char *ref)
 		waiting = waiting_pin(&r->client, member(mem, record, "replaced_by", ""));
 	if (json_equal(json_object_get(json_object_get(waiting, "kept"), "id"),
 		       json_object_get(record, "id")))
-		return go_back(r, waiting);
-	records = json_pack("[O]", record);
-	return restore_records(r, records);
+		return go_back(r, waiting, json_object_get(waiting, "kept"));
+	return restore_record(r, record);
 }
 
 /* ---- the outcome ---- */
@@ -444,6 +505,8 @@ static enum exit_code check_options(struct client *client)
 	if (in->n_args > 0)
 		return has_filter ? usage_error(in, "filters cannot be combined with arguments")
 				  : EXIT_DONE;
+	if (is_given(in, "replace"))
+		return usage_error(in, "--replace needs ID|CID|NAME, and takes no filter");
 	if (!has_filter && !is_given(in, "since"))
 		return usage_error(in, "pin restore wants ID|CID|NAME..., or a filter such as "
 				       "--since or --tag");
