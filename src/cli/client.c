@@ -109,7 +109,8 @@ static enum exit_code refused(struct client *client, long status, struct slice b
 		fputs("It was revoked during the download, or expired more than a day ago.\n",
 		      stderr);
 	else if (rejected && client->saved_login)
-		fputs("It has expired or was revoked. Run `pinfold login` or `pinfold logout`.\n",
+		fputs("It has expired or was revoked. Sign in again with `pinfold login --key-file "
+		      "FILE`, or with `pinfold login` if you use single sign-on.\n",
 		      stderr);
 	if (rejected && client->admin_key)
 		fputs("The key in admin.key was revoked. Restart the server to create a new one.\n",

@@ -308,8 +308,10 @@ enum exit_code client_open_without_login(struct invocation *in, struct client *o
 	out->has_own_server = has_own_server(&result.config, in->mem);
 	if (!find_given_key(out))
 		return EXIT_USAGE;
-	if (!server && !out->has_own_server &&
-	    !out->key) /* a key may be meant for a local server */
+	/* The key of any other command may be meant for a local server. */
+	const bool continues_login = !out->key || strcmp(in->command->words, "login") == 0;
+
+	if (!server && !out->has_own_server && continues_login)
 		server = saved.url;
 	if (!server)
 		at_own_server(out, &result.config);
