@@ -15,6 +15,7 @@
 #define NARROWEST  6  /* a column is not cut below this */
 #define ENDS_LEAST 9  /* nor one of which both ends are kept */
 #define READABLE   16 /* minor columns go before a text is cut below this */
+#define NAME_UNCUT 24 /* a longer name may be cut on a narrow terminal */
 #define ROWS_FIRST 64
 
 struct row {
@@ -28,9 +29,10 @@ struct table {
 	struct arena *mem;
 	size_t n_columns, n_rows, cap;
 	bool number[TABLE_COLUMNS_MAX];
-	bool whole[TABLE_COLUMNS_MAX];  /* never cut; so are numbers */
-	bool ends[TABLE_COLUMNS_MAX];   /* cut in the middle */
-	bool filled[TABLE_COLUMNS_MAX]; /* some row has a value */
+	bool whole[TABLE_COLUMNS_MAX];    /* never cut; so are numbers */
+	bool ends[TABLE_COLUMNS_MAX];     /* cut in the middle */
+	bool filled[TABLE_COLUMNS_MAX];   /* some row has a value */
+	bool has_gaps[TABLE_COLUMNS_MAX]; /* some row has none */
 	unsigned widths[TABLE_COLUMNS_MAX];
 	struct row head, *rows;
 	unsigned *piece; /* the widths of the pieces before; NULL: this is all */
@@ -162,8 +164,12 @@ void table_add(struct table *t, const char *const *cells, size_t toned, enum ton
 	}
 	t->rows[t->n_rows] = (struct row){ .toned = toned, .tone = tone };
 	fill_row(t, &t->rows[t->n_rows++], cells);
-	for (size_t i = 0; i < t->n_columns; i++)
-		t->filled[i] |= cells[i] && *cells[i] && strcmp(cells[i], "-") != 0;
+	for (size_t i = 0; i < t->n_columns; i++) {
+		const bool has_value = cells[i] && *cells[i] && strcmp(cells[i], "-") != 0;
+
+		t->filled[i] |= has_value;
+		t->has_gaps[i] |= !has_value;
+	}
 }
 
 struct layout {
@@ -217,12 +223,23 @@ static bool cut_to(const struct table *t, unsigned width, bool gently, struct la
 
 enum importance { EMPTY, MINOR, NORMAL, MAJOR };
 
-static bool has_filled(const struct table *t, const char *head)
+/* Commands take a pin's name for its id, so the ids can go if each row has a name of its own. */
+static bool names_identify_rows(const struct table *t)
 {
-	for (size_t i = 0; i < t->n_columns; i++)
-		if (strcmp(t->head.cells[i], head) == 0)
-			return t->filled[i];
-	return false;
+	size_t name = 0;
+
+	if (t->n_columns < 2 || strcmp(t->head.cells[0], "ID") != 0 ||
+	    strcmp(t->head.cells[1], "CID") != 0)
+		return false;
+	while (name < t->n_columns && strcmp(t->head.cells[name], "NAME") != 0)
+		name++;
+	if (name == t->n_columns || t->has_gaps[name] || t->widths[name] > NAME_UNCUT)
+		return false;
+	for (size_t i = 0; i < t->n_rows; i++)
+		for (size_t k = 0; k < i; k++)
+			if (strcmp(t->rows[i].cells[name], t->rows[k].cells[name]) == 0)
+				return false;
+	return true;
 }
 
 static enum importance importance_of(const struct table *t, size_t column)
@@ -237,8 +254,6 @@ static enum importance importance_of(const struct table *t, size_t column)
 
 	if (!t->filled[column])
 		return EMPTY;
-	if (strcmp(head, "CID") == 0 && has_filled(t, "ID") && has_filled(t, "NAME"))
-		return MINOR;
 	for (size_t i = 0; i < ARRAY_LEN(minor); i++)
 		if (strcmp(head, minor[i]) == 0)
 			return MINOR;
@@ -254,16 +269,19 @@ static bool fits(const struct table *t, unsigned width, enum importance dropping
 				 : cut_to(t, width, dropping == MINOR, l);
 }
 
-/* Of equal columns the rightmost goes first.  The first column stays. */
+/* Of equal columns the rightmost goes first.  The first column stays, unless it is an id that is not needed. */
 static struct layout fit(const struct table *t, unsigned width)
 {
 	struct layout l = { .shown = (1U << t->n_columns) - 1 };
 
 	width = width ? width : UINT_MAX;
-	for (enum importance dropping = EMPTY; dropping <= MAJOR; dropping++)
+	for (enum importance dropping = EMPTY; dropping <= MAJOR; dropping++) {
+		if (dropping == MINOR && !fits(t, width, dropping, &l) && names_identify_rows(t))
+			l.shown &= ~1U;
 		for (size_t i = t->n_columns - 1; i > 0 && !fits(t, width, dropping, &l); i--)
-			if (importance_of(t, i) == dropping)
+			if (importance_of(t, i) == dropping && l.shown != 1U << i)
 				l.shown &= ~(1U << i);
+	}
 	(void)cut_to(t, width, false, &l);
 	return l;
 }

@@ -146,6 +146,21 @@ static void colour_is_only_used_where_it_was_asked_for(void **state UNUSED)
 	assert_non_null(strstr(shown(sample(mem), 80, true, &out), "\x1b[31mfailed\x1b[0m\n"));
 }
 
+static void a_narrow_list_of_pins_drops_the_id_unless_a_row_needs_it(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(buf_free) struct buf out = { 0 };
+	struct table *t = table_new(mem, (const char *const[]){ "!ID", "~CID", "NAME" }, 3);
+
+	table_add(t, (const char *const[]){ "01M84HFXXA48", "bafybeigdyrzt5sfp7", "site" }, 0,
+		  TONE_PLAIN);
+	assert_string_equal(shown(t, 29, false, &out),
+			    "CID                 NAME\nbafybeigdyrzt5sfp7  site\n");
+	table_add(t, (const char *const[]){ "01M84HFXXA49", "bafybeigdyrzt5sfp8", "site" }, 0,
+		  TONE_PLAIN);
+	assert_non_null(strstr(shown(t, 29, false, &out), "01M84HFXXA49  bafy…sfp8  site\n"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -159,6 +174,7 @@ int main(void)
 		cmocka_unit_test(characters_count_by_the_columns_they_take),
 		cmocka_unit_test(texts_of_strangers_cannot_steer_the_terminal),
 		cmocka_unit_test(colour_is_only_used_where_it_was_asked_for),
+		cmocka_unit_test(a_narrow_list_of_pins_drops_the_id_unless_a_row_needs_it),
 	};
 
 	setlocale(LC_CTYPE, "C.UTF-8");
