@@ -15,6 +15,7 @@
 #include "cli/gateway_ban.h"
 #include "cli/guess.h"
 #include "cli/outcome.h"
+#include "cli/word_wrap.h"
 #include "config/nearest.h"
 #include "model/duration.h"
 
@@ -552,6 +553,8 @@ static enum exit_code run_any(int argc, char **argv, const char *const *env)
 	if (argc > 1)
 		argv[1] = arena_printf(mem, "%s", command_verb(argv[0], argv[1], mem));
 	in.command = find_command(argc, argv, &used, &prefix);
+	if (in.command && (in.command->takes & TAKES_CLIENT))
+		word_wrap_stderr();
 	if (in.command)
 		return run_command(&in, argc - used + 1, argv + used - 1);
 	if (argc == prefix || (prefix == 1 && asks_help(argv[1])))

@@ -65,6 +65,7 @@ cli = declare_dependency(
     'upload_order.c',
     'upload_retry.c',
     'upload_send.c',
+    'word_wrap.c',
     'cmd/cmd_pin.c',
     'cmd/cmd_pin_add.c',
     'cmd/cmd_pin_bulk.c',
@@ -138,7 +139,7 @@ cli = declare_dependency(
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)
 
-foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values', 'table', 'upload_retry', 'load/histogram']
+foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values', 'table', 'upload_retry', 'word_wrap', 'load/histogram']
   test('cli/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/table.h"
+#include "cli/word_wrap.h"
 #include "json/json_reader.h"
 
 #define INDENT "    "
@@ -19,16 +20,17 @@ static void print_subject(struct arena *mem, const json_t *subject, bool with_ow
 	const char *detail = text_of(mem, subject, "detail"),
 		   *remedy = text_of(mem, subject, "remedy");
 	const bool by_name = *name && strcmp(type, "node") == 0;
+	const char *line = arena_printf(mem, INDENT "%s %s", type,
+					by_name ? name : text_of(mem, subject, "id"));
 
-	printf(INDENT "%s %s", type, by_name ? name : text_of(mem, subject, "id"));
 	if (*name && !by_name)
-		printf(" \"%s\"", name);
+		line = arena_printf(mem, "%s \"%s\"", line, name);
 	if (with_owner && *owner && strcmp(type, "owner") != 0)
-		printf(" of %s", owner);
+		line = arena_printf(mem, "%s of %s", line, owner);
 	if (*cid)
-		printf(", %s", cid);
-	printf("%s%s\n", *detail ? ": " : "", detail);
-	if (*remedy)
+		line = arena_printf(mem, "%s, %s", line, cid);
+	print_wrapped(arena_printf(mem, "%s%s%s", line, *detail ? ": " : "", detail));
+	if (*remedy) /* it may be a command */
 		printf(INDENT "  %s\n", remedy);
 }
 
@@ -38,8 +40,8 @@ static void print_item(struct arena *mem, const json_t *item, bool with_owners)
 	const json_int_t count = json_integer_value(json_object_get(item, "count"));
 	const size_t n = json_array_size(affected);
 
-	printf("%s %s: %s\n", text_of(mem, item, "severity"), text_of(mem, item, "code"),
-	       text_of(mem, item, "message"));
+	print_wrapped(arena_printf(mem, "%s %s: %s", text_of(mem, item, "severity"),
+				   text_of(mem, item, "code"), text_of(mem, item, "message")));
 	for (size_t i = 0; i < n; i++)
 		print_subject(mem, json_array_get(affected, i), with_owners);
 	if (n > 0 && count > (json_int_t)n)
