@@ -171,7 +171,7 @@ enum exit_code ask_build(const struct invocation *in, const struct ask_member *m
 		value = value_of(in, &members[i]);
 		if (!value)
 			return usage_error(in, "--%s: invalid value \"%s\"; expected %s%s",
-					   members[i].option,
+					   option_spelling(members[i].option),
 					   text_cleaned(at_fault(in, &members[i]), in->mem),
 					   allowed(members[i].kind),
 					   members[i].or_default ? ", or default" : "");

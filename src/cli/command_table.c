@@ -85,9 +85,9 @@ const struct command commands[] = {
 
 	{ "add", "PATH...", "Upload files and pin them.",
 	  "Each PATH becomes one pin, and - reads a file from stdin. The content is streamed to "
-	  "one Kubo node, from which the other copies are fetched. An upload that the server "
+	  "the nodes that will hold it. An upload that the server "
 	  "cannot take now is retried, unless it comes from a pipe."
-	  " --wait also waits until the uploaded copy has been read back, and fails if it is damaged.",
+	  " --wait also waits until the upload has been verified, and fails if it is damaged.",
 	  cmd_add, 1, MANY, TO_SERVER,
 	  .options = { { "recursive", NULL, "Upload directories; -r for short." },
 		       { "hidden", NULL, "Include files whose names start with a dot; -H for short." },

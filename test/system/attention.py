@@ -79,7 +79,7 @@ class Installation(servers.Story):
     def as_printed(self, typed="", code=0, **values):
         """Runs the item's command at a terminal, with the values of its first subject for the words in capitals."""
         subject = (self.item["affected"] or [{}])[0]
-        values = {"ID": subject.get("id"), "PEER": subject.get("id"), "OWNER": subject.get("owner")} | values
+        values = {"ID": subject.get("id"), "NODE": subject.get("id"), "OWNER": subject.get("owner")} | values
         words = [values.get(word, word) for word in self.item["command"].split()[1:]]
         words += self.where if words[0] in ("schema", "store", "cql") else []
         env = self.p.env(PINFOLD_DATA=str(self.p.dir))

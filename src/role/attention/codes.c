@@ -58,7 +58,7 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.severity = SEVERITY_WARNING,
 		.one = "node has lost pins, and is fetching them again. A pin is reported as lost if that fails and it has no other copy.",
 		.many = "nodes have lost pins, and are fetching them again. A pin is reported as lost if that fails and it has no other copy.",
-		.command = "pinfold node verify PEER --wait",
+		.command = "pinfold node verify NODE --wait",
 	},
 	[ATTENTION_PINS_SHORT_OF_NODES] = {
 		.name = "pins_short_of_nodes",
@@ -140,7 +140,7 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.severity = SEVERITY_WARNING,
 		.one = "node is full or nearly full. Collect its garbage, give it more space or add a node.",
 		.many = "nodes are full or nearly full. Collect their garbage, give them more space or add nodes.",
-		.command = "pinfold node gc PEER",
+		.command = "pinfold node gc NODE",
 	},
 	[ATTENTION_NODES_CANNOT_WRITE] = {
 		.name = "nodes_cannot_write",
@@ -168,14 +168,14 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.severity = SEVERITY_WARNING,
 		.one = "node has pins of another Pinfold store. If two installations use a node, each can unpin content that the other needs.",
 		.many = "nodes have pins of another Pinfold store. If two installations use a node, each can unpin content that the other needs.",
-		.command = "pinfold drift --foreign --node PEER",
+		.command = "pinfold drift --foreign --node NODE",
 	},
 	[ATTENTION_NODES_COLLECTABLE] = {
 		.name = "nodes_collectable",
 		.severity = SEVERITY_INFO,
 		.one = "node keeps blocks that nobody is charged for, and that a garbage collection would free.",
 		.many = "nodes keep blocks that nobody is charged for, and that a garbage collection would free.",
-		.command = "pinfold node gc PEER",
+		.command = "pinfold node gc NODE",
 	},
 	[ATTENTION_NODES_CANNOT_CONNECT] = {
 		.name = "nodes_cannot_connect",
@@ -267,7 +267,7 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.severity = SEVERITY_WARNING,
 		.one = "node cannot finish its drain.",
 		.many = "nodes cannot finish their drain.",
-		.command = "pinfold node drain PEER --wait",
+		.command = "pinfold node drain NODE --wait",
 	},
 	[ATTENTION_BACKUP_OLD] = {
 		.name = "backup_old",
