@@ -19,7 +19,7 @@ const keyName = (key) => shown(key.name, key.id);
 /** @param {Key} key */
 const secret = (key) => [
   h('p', {}, 'Copy the key now. It is not shown again.'), copyable(key.key ?? '', 'key'),
-  ['read', 'write'].includes(key.scope) && clientSetup(key.key ?? ''),
+  ['read', 'write'].includes(key.scope) && clientSetup(key.key ?? '', key.scope === 'write'),
   key.previous_until && h('small', {}, `The old secret works until ${absolute(key.previous_until)}.`),
 ];
 

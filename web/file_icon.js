@@ -22,15 +22,14 @@ const kindOf = (name) => KINDS.find(([, pattern]) => pattern.test(name))?.[0];
 /** @param {string} name @param {boolean} isFolder */
 export const fileIcon = (name, isFolder) => tile(isFolder ? 'folder' : kindOf(name) ?? 'file');
 
+/** The CIDs that a node has reported as folders since this page was loaded. @type {Set<string>} */
+export const knownFolders = new Set();
+
 /**
- * Only a node knows a pin's type, so a list guesses it from the name and the codec.  A raw block is a file.  DAG-PB
- * is a folder or a file, and a file's name usually has an extension.
+ * Only a node knows whether DAG-PB is a folder or a file, so such a pin has a neutral icon until it was opened.
  * @param {{name?: string, cid: string}} pin
  */
 export function pinIcon({ name = '', cid }) {
-  const kind = kindOf(name);
-  if (kind) return tile(kind);
-  if (cid.startsWith('bafk')) return tile('file');
-  if (!name || !/^(Qm|bafyb)/.test(cid)) return tile('box');
-  return tile(/\.[a-z]\w{1,6}$/i.test(name) ? 'file' : 'folder');
+  if (knownFolders.has(cid)) return tile('folder');
+  return tile(kindOf(name) ?? (cid.startsWith('bafk') ? 'file' : 'box'));
 }

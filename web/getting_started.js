@@ -1,17 +1,21 @@
 // What a new user needs: the first steps, and how to connect a client.
 import { get } from './api.js';
 import { h } from './dom.js';
+import { addPins } from './pin_add.js';
 import { can, me, seesAllPins } from './session.js';
-import { copyable, empty } from './widgets.js';
+import { button, copyable, empty } from './widgets.js';
 
-/** @param {string} key */
-export const clientSetup = (key) => [
+/** @param {string} key @param {boolean} mayWrite */
+export const clientSetup = (key, mayWrite) => [
+  mayWrite && [h('p', {}, 'To upload a file:'),
+    copyable(`curl -H 'Authorization: Bearer ${key}' -F file=@photo.jpg '${location.origin}/v1/add?name=photo.jpg'`, 'upload command')],
   h('p', {}, 'The Pinning Service API endpoint:'), copyable(location.origin, 'endpoint'),
   h('p', {}, 'To pin from Kubo:'), copyable(`ipfs pin remote service add pinfold ${location.origin} ${key}`, 'command'),
 ];
 
 /** @param {boolean} [needsNode] */
 export const firstSteps = (needsNode) => h('div', { class: 'empty' }, h('strong', {}, 'No pins yet'),
+  can('pins:write') && !needsNode && h('p', {}, button('Upload files', addPins, { icon: 'plus', class: 'primary' })),
   can('pins:write') && h('ol', { class: 'steps' },
     needsNode && h('li', {}, h('a', { href: '#/nodes' }, 'Add a Kubo node'), ' to hold the copies.'),
     h('li', {}, 'Drop a file or a folder on the ', h('a', { href: '#/pins' }, 'list of pins'),

@@ -15,7 +15,7 @@ import { ownerPage, ownersPage } from './owners.js';
 import { pinPage } from './pin.js';
 import { pinsPage } from './pins.js';
 import { removedPage } from './removed.js';
-import { can, forgetSession, isSeller, isSignedIn, resumeSession, signOut, stepUp } from './session.js';
+import { can, forgetSession, isSeller, isSignedIn, isTenant, resumeSession, signOut, stepUp } from './session.js';
 import { initSessionRenewal } from './session_renewal.js';
 import { shell } from './shell.js';
 import { signInPage } from './sign_in.js';
@@ -73,7 +73,7 @@ function render() {
     app.replaceChildren(signInPage(name === 'sign-in' ? query : new URLSearchParams(), navigate));
     return;
   }
-  const current = name || 'overview';
+  const current = name || (isTenant() ? 'pins' : 'overview');
   const links = SECTIONS.filter(isOffered).map((section) =>
     ({ href: `#/${section.name}`, label: capitalized(section.name), icon: section.icon, current: section.name === current }));
   document.title = `${capitalized(current)} · Pinfold`;

@@ -16,7 +16,7 @@ const POLL_MS = 5000;
 const SUMMARY_MS = 10000;
 const USAGE_MS = 60000; // the draft of an invoice is costly
 const EVENTS_SHOWN = 8;
-const STATUS_COLOURS = { pinned: '#5C7CFA', pinning: '#6941C6', queued: '#667085', expiring: '#F79009', failed: '#D92D20' };
+const STATUS_COLOURS = { pinned: '#17B26A', pinning: '#6941C6', queued: '#667085', expiring: '#F79009', failed: '#D92D20' };
 
 /** @type {import('./usage_tiles.js').Cost} */
 const NEXT_INVOICE = {

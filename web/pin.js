@@ -10,9 +10,12 @@ import { lastPosition } from './pin_search.js';
 import { incompleteCard, unfinishedNotices } from './pin_unfinished.js';
 import { copyCount, isReadable, pinStatus } from './pin_view.js';
 import { publicMark, readGateway } from './pin_visibility.js';
-import { me } from './session.js';
+import { isTenant, me } from './session.js';
 import { isBeingReplaced } from './uploads.js';
 import { badge, card, chips, copyable, empty, facts, notice, pageHeader, progress, table, when } from './widgets.js';
+
+/** A peer id tells a tenant nothing. @param {Parameters<typeof holderName>[0]} node @param {string} otherwise */
+const nodeName = (node, otherwise) => (isTenant() && !node.peer_name && !node.peer_number ? otherwise : holderName(node));
 
 /** @param {Schemas['Copy']} copy @param {Pin} pin */
 function copyProgress(copy, pin) {
@@ -46,7 +49,8 @@ function lastScrub({ scrub }) {
 function copies(pin) {
   if (!pin.copies?.length) return empty('No copies yet', 'No node has been assigned to this pin.');
   return table(pin.copies, [
-    ['Node', (copy) => [h('strong', {}, holderName(copy)), copy.zone && h('small', { class: 'line' }, copy.zone)]],
+    ['Node', (copy) => [h('strong', {}, nodeName(copy, `Copy ${(pin.copies?.indexOf(copy) ?? 0) + 1}`)),
+      copy.zone && h('small', { class: 'line' }, copy.zone)]],
     ['State', (copy) => [badge(copyState(copy)), copy.peer_up === false && badge('down')]],
     ['Progress', (copy) => copyProgress(copy, pin)],
     ['Last scrub', lastScrub],
@@ -56,11 +60,14 @@ function copies(pin) {
 }
 
 /** @param {Pin} pin */
+const internals = (pin) => ({ Priority: pin.priority, Mode: capitalized(pin.mode) });
+
+/** @param {Pin} pin */
 const details = (pin) => [copyable(pin.cid, 'CID'), facts({
   Owner: pin.owner,
   Size: pin.size === undefined ? 'Not known yet' : `${pin.size_estimated ? 'About ' : ''}${bytes(pin.size)}`,
-  Copies: copyCount(pin), Created: when(pin.created), Expires: when(pin.expires, 'Never'), Priority: pin.priority,
-  Mode: capitalized(pin.mode), Tags: chips(pin.tags), Zones: chips(pin.zones), 'Node tags': chips(pin.peer_tags),
+  Copies: copyCount(pin), Created: when(pin.created), Expires: when(pin.expires, 'Never'),
+  ...!isTenant() && internals(pin), Tags: chips(pin.tags), Zones: chips(pin.zones), 'Node tags': chips(pin.peer_tags),
   Gateway: pin.url && h('a', { href: pin.url, target: '_blank', rel: 'noopener noreferrer' }, 'Open on the gateway'),
   Id: h('code', {}, pin.id), Origins: chips([...pin.origins ?? [], ...pin.origin_urls ?? []]),
   'Off-site copy': pin.offsite && capitalized(pin.offsite.replace('_', ' ')),
@@ -79,7 +86,7 @@ const notices = (pin) => [
 
 /** @param {Pin} pin */
 const leftOut = ({ left_out: nodes = [] }) => nodes.length > 0 && card('Nodes left out', table(nodes, [
-  ['Node', (node) => h('strong', {}, holderName(node))], ['Reason', (node) => capitalized(node.reason)],
+  ['Node', (node) => h('strong', {}, nodeName(node, 'A node'))], ['Reason', (node) => capitalized(node.reason)],
   nodes.some((node) => node.remedy) && ['What to do', (node) => capitalized(node.remedy ?? '–'), 'wide']]));
 
 /** @param {Visit} visit */
@@ -87,8 +94,9 @@ export function pinPage({ arg, query, signal }) {
   const ref = { id: arg, owner: query.get('owner') ?? undefined };
   const list = lastPosition(me().owner)?.address ?? '#/pins';
   if (query.has('path')) return contentPage(ref, query.get('path') ?? '/', signal);
-  const [content, settings, placement] = [0, 1, 2].map(() => h('div', { class: 'stack' }));
-  const body = h('div', { class: 'pin-page', hidden: true }, card('Content', content), card('Details', settings), placement);
+  const [content, settings, folded, placement] = [0, 1, 2, 3].map(() => h('div', { class: 'stack' }));
+  const more = isTenant() && h('details', {}, h('summary', {}, 'More details'), folded);
+  const body = h('div', { class: 'pin-page', hidden: true }, card('Content', content), card('Details', [settings, more]), placement);
   /** Content never changes, so it is read again only when it has become whole. @type {Child} */
   let preview;
   let wasWhole = false;
@@ -105,6 +113,7 @@ export function pinPage({ arg, query, signal }) {
     preview ||= isReadable(pin) && rootContent(pin, signal);
     update(content, preview || empty('No preview', 'The content appears here when a node that is up has a copy.'));
     update(settings, details(pin));
+    update(folded, facts({ ...internals(pin), 'Peer ids': chips(pin.copies?.map((copy) => copy.peer)) }));
     update(placement, incomplete(pin), card('Copies', copies(pin)), leftOut(pin));
     body.hidden = false;
     last = [

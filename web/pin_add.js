@@ -3,7 +3,7 @@ import { ApiError, call, idempotencyKey, postLines } from './api.js';
 import { field, formDialog, labelled, toast } from './dialog.js';
 import { h, update } from './dom.js';
 import { filePicker } from './files.js';
-import { abbreviated, commaList, count, plural, shown } from './format.js';
+import { abbreviated, commaList, count, plural, shown, replicaRange } from './format.js';
 import { announcePinChange } from './live.js';
 import { parseReplicas, replicasField } from './pin_actions.js';
 import { expiryFields, expiryOf } from './pin_expiry.js';
@@ -93,7 +93,10 @@ function listPinner() {
 
 /** @param {import('./files.js').Upload[]} [dropped] */
 export async function addPins(dropped) {
-  const visibility = visibilityField(await readGateway());
+  const [gateway, { defaults }] = await Promise.all([readGateway(), call('GET', '/v1/usage')]);
+  const visibility = visibilityField(gateway);
+  const copies = replicasField();
+  if (defaults) copies.querySelector('input')?.setAttribute('placeholder', `${replicaRange(defaults.replicas)} (default)`);
   const area = h('textarea', { rows: 2, spellcheck: 'false', placeholder: 'bafybei… optional name' });
   const picker = filePicker(dropped);
   const review = h('div');
@@ -116,8 +119,8 @@ export async function addPins(dropped) {
       picker.element,
       labelled('CIDs', area, 'CIDs or links, or one on each line with a name after it; or CSV, JSON or the output of ipfs pin ls.'),
       visibility.element,
-      h('div', { class: 'pair' }, replicasField(), expiryFields('')),
-      field('Tags', 'tags', { hint: 'Separated by commas. Empty fields use the owner’s defaults.' }), review, status,
+      h('div', { class: 'pair' }, copies, expiryFields('', undefined, defaults?.ttl)),
+      field('Tags', 'tags', { hint: 'Separated by commas.' }), review, status,
     ],
     submit,
     async run(fields, signal) {

@@ -1,7 +1,7 @@
 // Browses inside a pin.  Content is only ever decoded into pixels or text, so it cannot run.
 import { callPin, jsonLines, path as escaped, request } from './api.js';
 import { h } from './dom.js';
-import { fileIcon } from './file_icon.js';
+import { fileIcon, knownFolders } from './file_icon.js';
 import { abbreviated, bytes, pinName, shown } from './format.js';
 import { pagedPanel, panel } from './live.js';
 import { download } from './pin_share.js';
@@ -15,6 +15,7 @@ const TEXT_BYTES = 64 * 1024;
 const IMAGE_BYTES = 16 * 1024 * 1024;
 const IMAGE_PIXELS = 1600; // of the longer side
 const IMAGE_START = /^(\x89PNG|\xff\xd8\xff|GIF8[79]a|RIFF.{4}WEBP|.{4}ftypavif)/s;
+const VIDEO_START = /^(.{4}ftyp(iso|mp4|avc|M4V|qt|dash)|.E\xdf\xa3)/s; // MP4, QuickTime, WebM and Matroska
 
 /**
  * Reads a page of a directory's stream, and drops the rest.
@@ -59,6 +60,14 @@ async function picture(data) {
   return canvas;
 }
 
+/** A download link lets the browser fetch only the ranges that it plays. @param {Pin} pin @param {string} path */
+async function video(pin, path) {
+  const link = await callPin('POST', pin, '/links', { body: { path, ttl: '1h' } });
+  const player = h('video', { class: 'preview', controls: true, preload: 'metadata', src: link.path, 'aria-label': 'Video' });
+  player.onerror = () => player.replaceWith(empty('No preview', 'The video cannot be played. Reload the page, or download the file.'));
+  return player;
+}
+
 /** @param {Uint8Array} data @param {boolean} isCut It may end within a character. */
 function textOf(data, isCut) {
   try {
@@ -77,12 +86,14 @@ async function preview(pin, path, size, signal) {
   const start = await read(TEXT_BYTES);
   const data = new Uint8Array(await start.arrayBuffer());
   const isCut = size > TEXT_BYTES;
-  if (IMAGE_START.test(String.fromCharCode(...data.subarray(0, 12)))) {
+  const magic = String.fromCharCode(...data.subarray(0, 12));
+  if (VIDEO_START.test(magic)) return video(pin, path);
+  if (IMAGE_START.test(magic)) {
     return size > IMAGE_BYTES ? empty('No preview', `The image is larger than ${bytes(IMAGE_BYTES)}.`)
       : picture(isCut ? await read(size) : start);
   }
   const text = textOf(data, isCut);
-  if (text === undefined) return empty('No preview', 'The file is neither an image nor UTF-8 text.');
+  if (text === undefined) return empty('No preview', 'The file is not an image, a video or UTF-8 text.');
   return [h('pre', { class: 'preview', tabindex: 0 }, text),
     isCut && h('small', {}, `This is the first ${bytes(TEXT_BYTES)} of ${bytes(size)}.`)];
 }
@@ -95,6 +106,7 @@ const breadcrumbs = (pin, names) => h('nav', { 'aria-label': 'Path' }, ['', ...n
 
 /** @param {Pin} pin @param {string} path @param {Entry} entry @param {AbortSignal} signal */
 function entryView(pin, path, entry, signal) {
+  if (entry.type === 'directory' && path === '/') knownFolders.add(pin.cid);
   if (entry.type === 'directory') return directory(pin, path, signal);
   if (entry.type === 'file') return panel(signal, () => preview(pin, path, entry.size ?? 0, signal)).element;
   if (entry.type === 'symlink') return h('p', {}, 'A symbolic link to ', h('code', {}, entry.target));

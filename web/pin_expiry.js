@@ -33,9 +33,11 @@ function describe(end) {
 /**
  * A choice of periods or a date.  A new pin starts with '', which is its owner's default.
  * @param {string} initial @param {(expiry?: Expiry) => void} [onChange] Gets nothing while the date is incomplete.
+ * @param {string} [defaultTtl]
  */
-export function expiryFields(initial, onChange) {
-  const choices = { ...(initial ? {} : { '': 'The owner’s default' }), ...PERIODS, date: 'Until a date' };
+export function expiryFields(initial, onChange, defaultTtl) {
+  const byDefault = Object.entries(PERIODS).find(([ttl]) => ttl === defaultTtl)?.[1] ?? defaultTtl ?? 'Forever';
+  const choices = { ...(initial ? {} : { '': `${byDefault} (default)` }), ...PERIODS, date: 'Until a date' };
   const period = choice('Keep for', 'keep', initial ? { ...choices, forever: 'Forever' } : choices, initial);
   const today = new Date(Date.now() - new Date().getTimezoneOffset() * 60000).toISOString().slice(0, 10);
   const date = field('Last day', 'until', { type: 'date', min: today, max: '9999-12-30', required: true });

@@ -10,12 +10,14 @@ import { cached, pagedPanel, panel, throttled, watchEvents } from './live.js';
 import { addPins } from './pin_add.js';
 import { keptContent } from './pin_kept.js';
 import { pinControls } from './pin_menu.js';
+import { pinOrder } from './pin_order.js';
 import { isShortened, lastPosition, savePosition, searchOf, unshortened } from './pin_search.js';
 import { pinSelection } from './pin_selection.js';
 import { copyCount, pinLink, pinStatus } from './pin_view.js';
 import { publicMark, readGateway } from './pin_visibility.js';
-import { can, me, seesAllPins } from './session.js';
-import { button, chips, disclosure, empty, fileName, fileTable, pageHeader, perform, when } from './widgets.js';
+import { can, isTenant, me, seesAllPins } from './session.js';
+import { debtNotice } from './usage_tiles.js';
+import { button, chips, disclosure, empty, fileName, fileTable, notice, pageHeader, perform, when } from './widgets.js';
 
 const PAGE_SIZE = 50;
 const POLL_MS = 10000; // no event tells that a node has gone down
@@ -66,6 +68,7 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
   const scans = Boolean(wanted ? all : !cid && (search || status || tag));
   const gateway = cached(() => readGateway(undefined, signal), POLL_MS);
   const selection = pinSelection(() => view.refresh(), Boolean(status), () => pinPages('/v1/pins', { signal, query }));
+  const order = pinOrder(() => view.refresh());
   /** @type {{cursor?: string, pins: Pin[], kept?: Schemas['KeptContent'][]}} */
   let shown = { pins: [] };
   /** @type {string | undefined} */
@@ -101,12 +104,15 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
   }
 
   const view = pagedPanel(signal, fetchPage, async () => {
-    const { pins } = shown;
+    const isWhole = !next && cursors.length === 1;
+    const pins = isWhole ? order.sorted(shown.pins) : shown.pins;
     const kept = keptContent(shown.kept ?? [], () => view.refresh());
     onPage(pins);
-    selection.setPage(pins, Boolean(next) || cursors.length > 1);
+    selection.setPage(pins, !isWhole);
     if (pins.length === 0) return kept || noPins(filter, cursors.length === 1, signal);
-    return [pinTable(pins, await gateway(), can('pins:write') && selection, () => view.refresh()), kept];
+    const table = pinTable(pins, await gateway(), can('pins:write') && selection, () => view.refresh());
+    if (isWhole) order.offerIn(table);
+    return [table, kept];
   }, {
     cursors,
     everyMs: scans ? undefined : POLL_MS,
@@ -127,6 +133,13 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
     });
   }
   return [can('pins:write') && selection.bar, view.element];
+}
+
+/** A tenant starts on this page, and must not miss what the overview warns of. @param {AbortSignal} signal */
+async function tenantNotices(signal) {
+  const { items } = await get('/v1/attention', signal);
+  return [can('billing:read') && await debtNotice(signal), items.some((item) => item.severity !== 'info') &&
+    notice(['Something needs your attention. ', h('a', { href: '#/overview' }, 'Show it')])];
 }
 
 /** @param {Visit} visit */
@@ -193,5 +206,6 @@ export function pinsPage({ query, signal }) {
   applyFilters(last?.address === location.hash ? last.cursors : undefined);
   const header = pageHeader('Pins', undefined, can('pins:write') && button('Add pins', addPins, { icon: 'plus', class: 'primary' }));
   header.firstChild?.appendChild(totals.element);
-  return [header, h('div', { class: 'card stack' }, filters, list)];
+  return [header, isTenant() && panel(signal, () => tenantNotices(signal), 60000).element,
+    h('div', { class: 'card stack' }, filters, list)];
 }

@@ -31,6 +31,9 @@ export function me() {
 /** Only hides controls; the server authorises every request. @param {string} action */
 export const can = (action) => current?.actions.includes(action) ?? false;
 
+/** Whether the caller only keeps content here, and does not run the service. */
+export const isTenant = () => can('pins:read') && !can('cluster:read');
+
 export const isAdmin = () => me().roles_for_all_owners.includes('admin');
 
 /** @param {string[]} roles */

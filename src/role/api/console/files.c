@@ -11,10 +11,11 @@ static void header(struct call *c, const char *name, const char *value)
 /* The page may connect to the issuers, because it redeems OIDC authorization codes itself. */
 static const char *security_policy(const struct call *c)
 {
-	const char *policy = "default-src 'none'; script-src 'self'; style-src 'self'; "
-			     "img-src 'self'; base-uri 'none'; form-action 'none'; "
-			     "frame-ancestors 'none'; require-trusted-types-for 'script'; "
-			     "trusted-types 'none'; connect-src 'self'";
+	const char *policy =
+		"default-src 'none'; script-src 'self'; style-src 'self'; "
+		"img-src 'self'; media-src 'self'; base-uri 'none'; form-action 'none'; "
+		"frame-ancestors 'none'; require-trusted-types-for 'script'; "
+		"trusted-types 'none'; connect-src 'self'";
 	size_t n;
 	const struct issuer *issuers = oidc_issuers(c->api->options.access->options.oidc, &n);
 

@@ -8,6 +8,7 @@
 #include "role/api/v1/v1_risks.h"
 #include "service/billing/accounts.h"
 #include "service/offsite_state.h"
+#include "service/pins/pin_ask.h"
 
 #define TTL_MAX_US (36600 * US_PER_DAY)
 
@@ -316,6 +317,19 @@ bool v1_patch_owner(struct call *c, struct err *err)
 	return reply_owner(c, shown, true, err);
 }
 
+static void write_defaults(struct json_writer *w, const struct pins_options *server,
+			   const struct owner_row *row)
+{
+	const struct pin_settings copies = { .rf_min = row->rf_min ? row->rf_min : server->rf_min,
+					     .rf_max = row->rf_min ? row->rf_max : server->rf_max };
+
+	json_key(w, "defaults");
+	json_begin_object(w);
+	settings_json_write(w, &copies, SETTING_REPLICAS);
+	key_duration_if(w, "ttl", pin_default_ttl(row));
+	json_end_object(w);
+}
+
 bool v1_usage(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
@@ -344,6 +358,7 @@ bool v1_usage(struct call *c, struct err *err)
 		json_key_u64(&w, "max_pins", bounds.max_pins);
 	if (bounds.max_bytes)
 		json_key_u64(&w, "max_bytes", bounds.max_bytes);
+	write_defaults(&w, pins_options_of(c->api->options.pins), row);
 	json_end_object(&w);
 	return reply_json(c, 200);
 }
