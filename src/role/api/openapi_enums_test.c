@@ -156,7 +156,7 @@ static const struct source {
 	value_fn *values;
 } sources[] = {
 	{ "/Follow/properties/status", follow_status_name },
-	{ "/PinStatus/properties/status", psa_status },
+	{ "/PsaPinStatus/properties/status", psa_status },
 	{ "/Pin/properties/status", status },
 	{ "//pins/get/parameters/status/schema/items", psa_status },
 	{ "/v1/pins/get/parameters/status/schema/items", status },
