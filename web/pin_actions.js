@@ -4,6 +4,7 @@ import { field, formDialog, toast } from './dialog.js';
 import { h } from './dom.js';
 import { commaList, replicaRange } from './format.js';
 import { optsOut, readGateway, visibilityField } from './pin_visibility.js';
+import { isTenant } from './session.js';
 
 /** @param {string} [value] @param {boolean} [required] */
 export const replicasField = (value, required) => field('Copies', 'replicas', {
@@ -22,15 +23,18 @@ export async function edit(listed) {
   /** @type {Pin} */
   const pin = await callPin('GET', listed);
   const visibility = visibilityField(await readGateway(listed.owner), !optsOut(pin));
+  const copies = replicasField(replicaRange(pin.replicas));
+  const rank = field('Priority', 'priority',
+    { type: 'number', min: -100, max: 100, value: pin.priority, hint: 'Higher is fetched first.' });
   return formDialog({
     title: 'Edit pin',
     body: [
       field('Name', 'name', { value: pin.name, maxlength: 255 }),
       visibility.element,
       field('Tags', 'tags', { value: pin.tags?.join(', '), hint: 'Separated by commas.' }),
-      h('div', { class: 'pair' }, replicasField(replicaRange(pin.replicas)),
-        field('Priority', 'priority', { type: 'number', min: -100, max: 100, value: pin.priority, hint: 'Higher is fetched first.' })),
+      isTenant() ? copies : h('div', { class: 'pair' }, copies, rank),
       field('Zones', 'zones', { value: pin.zones?.join(', '), hint: 'Only nodes in these zones get a copy. Empty allows all.' }),
+      isTenant() && h('details', {}, h('summary', {}, 'More details'), rank),
     ],
     submit: 'Save',
     async run({ name, tags, replicas, priority, zones }) {
