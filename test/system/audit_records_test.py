@@ -192,6 +192,16 @@ def confirm_totp(t):
 route("DELETE /v1/auth/totp", lambda t: Call(subject(t.enrolled), query=f"subject={subject(t.enrolled)}"))
 
 
+route("POST /v1/upload-links", lambda t: Call("upload link "))
+
+
+@route("POST /v1/uploads/{token}")
+def upload_by_link(t):
+    token = t.acme.ask("POST", "/v1/upload-links").json["path"].rsplit("/", 1)[1]
+    return Call("Qm", token, raw=form(os.urandom(8)), headers=FORM, key="", refused={"param": "x"},
+                refused_owner=SERVICE)
+
+
 @route("POST /v1/auth/redeem")
 def redeem(t):
     token = t.acme.ask("POST", "/v1/auth/links").json["token"]

@@ -15,7 +15,7 @@ from servers import Pinfold, until
 PUBLIC = {"GET /healthz", "GET /readyz", "GET /v1/openapi.json", "GET /v1/auth/methods", "POST /v1/auth/challenge",
           "POST /v1/auth/redeem", "GET /", "GET /console/{file}",
           "POST /v1/auth/login", "ipfs-cluster GET /health",
-          "POST /v1/payment-webhooks/{provider}", "GET /v1/downloads/{token}"}
+          "POST /v1/payment-webhooks/{provider}", "GET /v1/downloads/{token}", "POST /v1/uploads/{token}"}
 ROLES = ("viewer", "pinner", "owner-admin", "billing", "auditor", "operator")
 
 

@@ -199,6 +199,12 @@ def publish_upload(c):
     return reply.json.get("code")
 
 
+@path("POST /v1/uploads/{token}", "create")
+def upload_by_link(c):
+    link = c.test.p.ask("POST", "/v1/upload-links", {"pin": {"name": "n"}}, c.key).json
+    return link.get("code") or c.v1("POST", link["path"], raw=form(c.data), headers=FORM)
+
+
 @path("POST /v1/sites/{label}/rollback", "roll back")
 def roll_back(c):
     return c.v1("POST", "/v1/sites/n/rollback", {})
@@ -217,7 +223,7 @@ OTHER_WRITES = {"POST /v1/migration/peers", "POST /v1/migration/accounts", "POST
 OTHER_WRITES |= {"POST /v1/migration/source", "POST /v1/migration/rows"}
 OTHER_WRITES |= {"POST /v1/store/restored", "POST /v1/clock/confirm", "POST /v1/pins/{id}/verify"}
 OTHER_WRITES |= {"POST /v1/offsite/sync", "DELETE /v1/offsite/content/{cid}"}
-OTHER_WRITES |= {"GET /v1/add/settings", "POST /v1/follows/{name}/check"}
+OTHER_WRITES |= {"GET /v1/add/settings", "POST /v1/follows/{name}/check", "POST /v1/upload-links"}
 READING_RPCS = {"pinfold.v1.Pins/Get", "pinfold.v1.Pins/List", "pinfold.v1.Pins/Watch"}
 
 
@@ -239,6 +245,7 @@ class Gate(servers.Story):
             billing_debt_restrict_days="1",
             ipfs_cluster_listen=f"127.0.0.1:{cls.cluster_port}",
             ipfs_cluster_proxy_listen=f"127.0.0.1:{cls.proxy_port}",
+            upload_profile="unixfs-v1-2025",
             worker_compare="1h",
             worker_retry_min="1h",
             worker_retry_max="1h",
