@@ -112,13 +112,13 @@ class Tasks(ContentStory):
         return proxy
 
     def test_a_tenant_comes_and_goes(self):
-        run_examples(self.p, "operating/tenants.md", self.dir)
+        run_examples(self.p, "operating/owners.md", self.dir)
         self.assertEqual(self.p.ask("GET", "/v1/pins", key=(self.dir / "acme.key").read_text().strip()).status, 401)
         self.assertEqual(self.p.cli("pin", "ls", "--owner", "acme", "--json").stdout, "")
 
     def test_replicas_are_raised(self):
         self.addCleanup(self.p.cli, "owner", "set", "admin", "--replicas", "default")
-        run_examples(self.p, "operating/replicas.md", self.dir, CID=self.local.add(b"report", pin=False))
+        run_examples(self.p, "operating/copies.md", self.dir, CID=self.local.add(b"report", pin=False))
         until(lambda: self.pin("report")["pinned_copies"] == 2, "it has two")
 
     def test_content_is_taken_down(self):
