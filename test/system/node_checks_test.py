@@ -98,7 +98,7 @@ class Restarts(Site):
         until(lambda: all("connect" in failed(self.p, node) for node in self.site.nodes), "both ends report it")
 
     def test_the_commands_of_the_manual_are_enough_and_the_rest_is_not_checked(self):
-        text = (servers.ROOT / "docs/operating/node-checks.md").read_text()
+        text = (servers.ROOT / "docs/operating/kubo.md").read_text().split("## Credentials\n")[1]
         paths = json.loads(text.split("```json\n")[1].split("```")[0])["pinfold"]["AllowedPaths"]
         self.addCleanup(node_faults.remedy, self.site, "commands")
         self.site.restart("API.Authorizations",

@@ -117,7 +117,7 @@ class BehindProxies(OneNode):
         self.assertIn("drops HTTP trailers", p.cli("peer", "check", code=1).stdout)
 
     def test_the_configuration_of_the_manual_works(self):
-        (configuration,) = examples("operating/node-checks.md", "haproxy")
+        (configuration,) = examples("operating/kubo.md", "haproxy")
         p = self.serve(self.proxy(["/usr/sbin/haproxy", "-db", "-f"], configuration))
         files = self.files(5, 7_000_000)
         pin = json.loads(p.cli("add", "--json", "--wait", "-r", files).stdout)["id"]
