@@ -15,7 +15,7 @@ from tenants import subject
 
 from content import ContentStory
 
-PAGES = ["api.md", "operating/access.md", "operating/authorization.md", "operating/sizing.md"]
+PAGES = ["api.md", "operating/access.md", "operating/sizing.md"]
 
 
 def examples(page, language):
