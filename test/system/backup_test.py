@@ -262,8 +262,8 @@ class AsRoot(servers.Story):
 class Pasting(restore_test.WithWorkers):
     """Runs each line of the manual.  The test plays the service manager and the container engine."""
 
-    def blocks(self, heading):
-        section = (ROOT / "docs/operating/backup.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+    def blocks(self, heading, page="backup.md"):
+        section = (ROOT / "docs/operating" / page).read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
         return re.findall(r"^```sh\n(.*?)^```", section, re.S | re.M)
 
     def actions(self):
@@ -408,7 +408,7 @@ class ManualOnCassandra(Pasting):
         self.addCleanup(self.cassandra.stop)
         replication = "{'class': 'SimpleStrategy', 'replication_factor': 1}"
         self.start(store="scylla", scylla_hosts=self.cassandra.hosts[0], scylla_replication=replication)
-        back_up, replace_files, mark = self.blocks("On Cassandra")
+        back_up, replace_files, mark = self.blocks("On Cassandra", "cluster-backup.md")
 
         def restore():
             self.p.stop()

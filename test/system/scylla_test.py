@@ -80,7 +80,7 @@ class Restore(OnNodes):
         until(lambda: all(self.tablet_counts()[t] > before[t] for t in tables), "tablets split", PATIENCE, every=2)
 
     def test_the_manual_restores_a_backup_after_tablets_have_split(self):
-        back_up, create, load, mark = manual_blocks("backup.md", "On ScyllaDB", "sh")
+        back_up, create, load, mark = manual_blocks("cluster-backup.md", "On ScyllaDB", "sh")
         self.command("schema", "apply", replication=self.REPLICATION)
         counts = self.tablet_counts()
         self.assertEqual((counts["settings_v5"], counts["schema_version"]), (1, 1))
