@@ -11,14 +11,15 @@ import threading
 import time
 
 import servers
-from content import make_site, tree_of
 from database_user import attention, manual_blocks
 from distributed import Proxy, two_servers
-from offsite import TOOL, OffsiteStory
 from payments import restart_at
 from scrub_test import block_file, corrupt
 from servers import stays, until
 from upload_inputs_test import Block, car
+
+from content import make_site, tree_of
+from offsite import TOOL, OffsiteStory
 
 DAY, MIB, FOUND = 86400, 1 << 20, "lost+found"
 

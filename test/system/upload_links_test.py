@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import http.client
-import json
 import os
 
 import servers
@@ -55,9 +54,10 @@ class Links(Application):
             self.assertEqual(post(self.p, f"{link}?{query}", a=b"1").status, 400)
         car = {"Content-Type": "application/vnd.ipld.car"}
         self.assertEqual(self.p.ask("POST", link, key="", raw=servers.car_of(b"1"), headers=car).status, 415)
-        self.cli("policy", "set", self.write("policy", json.dumps({"allow_cids": [servers.cid_of("other")]})))
+        owner = {"Pinfold-Owner": self.owner}
+        self.p.ask("PUT", "/v1/policy", {"allow_cids": [servers.cid_of("other")]}, headers=owner)
         self.assertEqual(post(self.p, link, a=b"1").status, 403)
-        self.cli("policy", "set", self.write("policy", "{}"))
+        self.p.ask("PUT", "/v1/policy", {}, headers=owner)
         self.assertEqual(post(self.p, link, a=b"1234567890").status, 201)
 
     def test_a_stalled_upload_holds_no_use_and_cannot_exceed_the_count(self):
