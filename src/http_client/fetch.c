@@ -166,7 +166,7 @@ static int check_stopping(void *ctx, curl_off_t to_receive UNUSED, curl_off_t re
 	struct exchange *x = ctx;
 
 	if (!x->transfer->stopping || !atomic_load(x->transfer->stopping))
-		return 0;
+		return x->transfer->goes_on && !x->transfer->goes_on(x->transfer->ctx, &x->aborted);
 	err_set(&x->aborted, ERR_CANCELED, "the server is stopping");
 	return 1;
 }

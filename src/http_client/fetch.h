@@ -40,6 +40,8 @@ struct fetch_transfer {
 	/* Takes the body of a reply with status 200 as it arrives, and may fail the call.  The body of any other reply
 	 * is cut at `max_reply`. */
 	bool (*take)(void *ctx, struct slice bytes, struct err *err);
+	/* Is called about once a second even while nothing arrives, and may fail the call.  May be NULL. */
+	bool (*goes_on)(void *ctx, struct err *err);
 	void *ctx;
 };
 

@@ -12,12 +12,13 @@ import time
 import urllib.parse
 
 import servers
-from content import make_site, tree_of
 from distributed import Proxy, two_servers
 from node_errors_test import FailingProxy
 from servers import stays, until
 from undo_test import get
 from upload_inputs_test import Block, car
+
+from content import make_site, tree_of
 
 SLOW_RETRIES = {"worker_retry_min": "10m", "worker_retry_max": "10m"}
 
@@ -251,6 +252,42 @@ class WithProvider(WithNode):
         self.assertLess(link.received, 1.25 * size)
         self.p.cli("get", cid, "-o", self.dir / cid, patience=900)
         return self.dir / cid
+
+
+class Neighbours(WithNode):
+    """A gateway that one owner has named holds up nobody else."""
+
+    def pin_slowly(self):
+        leaves = [Block() for _ in range(400)]
+        branches = [Block(*leaves[n::20]) for n in range(20)]
+        root, leaves = Block(*branches), branches + leaves
+        slow = Gateway(lambda cid, form: time.sleep(1) or singly(root, *leaves)(cid, form))
+        pin = self.serve(worker_stall_timeout="60s").pin(root.text, origin_urls=[slow.url])
+        until(lambda: self.node.has(root.text), "the fetch runs")
+        return pin, root, leaves
+
+    def test_a_slow_fetch_pauses_for_a_collection(self):
+        _, root, blocks = self.pin_slowly()
+        self.p.cli("node", "gc", "1")
+        until(lambda: "is postponed" in self.p.log.read_text(), "the collection no longer waits for the node")
+        self.p.cli("add", "-", "--owner", "other", stdin="an upload")
+        arrived = sum(self.node.has(block.text) for block in blocks)
+        until(lambda: sum(self.node.has(block.text) for block in blocks) > arrived, "the fetch goes on", every=2)
+        self.assertTrue(self.node.has(root.text))
+
+    def test_a_slow_gateway_gives_way_to_that_of_another_owner(self):
+        pin, root, leaves = self.pin_slowly()
+        fast = Gateway(lambda *_: car([root], root, *leaves))
+        self.p.pin(root.text, self.p.owner_key("second"), origin_urls=[fast.url])
+        self.await_pinned(pin)
+
+    def test_retry_after_pauses_only_the_owner_who_got_it(self):
+        block, p = Block(), self.serve()
+        gateway = Gateway(lambda cid, _: car([block], block) if cid == block.text else (429, {"Retry-After": 9999}))
+        key = p.owner_key("limited")
+        limited = p.pin(Block().text, key, origin_urls=[gateway.url])
+        until(lambda: b"asked to wait" in p.ask("GET", f"/v1/pins/{limited}", key=key).body, "it waits")
+        self.await_pinned(p.pin(block.text, origin_urls=[gateway.url]))
 
 
 class RealGateways(WithProvider):

@@ -28,6 +28,8 @@ struct relay_options {
 enum delivery_outcome {
 	DELIVERY_LATER,
 	DELIVERY_DONE,
+	DELIVERY_PAUSED,   /* a fetch has released its node, and goes on as soon as it can */
+	DELIVERY_HOPELESS, /* the off-site copy is damaged */
 	DELIVERY_UNNEEDED, /* no copy waits, or there is no source of this kind */
 };
 
@@ -35,7 +37,8 @@ struct delivery {
 	const struct relay_options *options;
 	struct cid cid;
 	uint32_t target;
-	unsigned attempt; /* from 0 */
+	bool uses_gateways; /* instead of the off-site copy */
+	unsigned attempt;   /* from 0 */
 	enum delivery_outcome outcome;
 };
 

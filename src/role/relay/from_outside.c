@@ -1,4 +1,4 @@
-/* from_outside.c -- a delivery of content that no node has, from the off-site copy and then from gateways. */
+/* from_outside.c -- a delivery of content that no node has, from the off-site copy or from gateways. */
 #include "base/log.h"
 #include "content/root_pin.h"
 #include "role/relay/gateway_fetch.h"
@@ -84,7 +84,7 @@ static bool set_limits(struct intake *in, struct err *err)
 			    ALLOWANCE_UNLIMITED, &allowance, err))
 		return false;
 	in->allowance = allowance.bytes;
-	return true;
+	return store_deny_list_used(d->options->docs.store, &in->screens_blocks, err);
 }
 
 static bool read_archive(struct intake *in, struct err *why)
@@ -98,7 +98,7 @@ static bool read_archive(struct intake *in, struct err *why)
 	if (in->failure.code != ERR_NONE || err.code == ERR_INVALID)
 		return false;
 	*why = err;
-	if (why->code == ERR_CORRUPT &&
+	if (why->code == ERR_CORRUPT && d->attempt == 0 &&
 	    !offsite_order(&d->options->docs, ORDER_CHECK, &d->cid, &err))
 		log_err(LOG_WARN, &err, "cannot order a check of the off-site copy");
 	return err_wrap(why, "from the off-site copy");
@@ -117,7 +117,8 @@ static void note_status(const struct delivery *d, const struct gateway *gateway,
 		log_err(LOG_WARN, &err, "cannot store the status of an origin");
 }
 
-static bool read_owners_gateway(const struct gateway *gateway, struct intake *in)
+static bool read_owners_gateway(const struct gateway *gateway, struct intake *in,
+				struct gateway_turn *turn)
 {
 	const char *text = "sent the content";
 	struct err why;
@@ -125,7 +126,7 @@ static bool read_owners_gateway(const struct gateway *gateway, struct intake *in
 
 	if (in->delivery->attempt == 0)
 		note_status(in->delivery, gateway, "fetching");
-	ok = gateway_fetch(gateway, in, &(bool){ false }, &why);
+	ok = gateway_fetch(gateway, in, turn, &why);
 	if (!ok)
 		text = why.text;
 	if (!ok && in->failure.code != ERR_NONE &&
@@ -135,39 +136,45 @@ static bool read_owners_gateway(const struct gateway *gateway, struct intake *in
 	return ok;
 }
 
-static bool read_configured_gateway(const struct gateway *gateway, struct intake *in)
+static bool read_configured_gateway(const struct gateway *gateway, struct intake *in,
+				    struct gateway_turn *turn)
 {
 	const struct job_run run = { .job = "fetch from",
 				     .subject = slice_str(gateway->url),
 				     .keep_us = 2 * US_PER_H };
-	bool is_unusable;
 	struct err why;
-	const bool ok = gateway_fetch(gateway, in, &is_unusable, &why);
+	const bool ok = gateway_fetch(gateway, in, turn, &why);
 
 	if (in->failure.code == ERR_NONE)
-		(void)jobs_report(store_jobs(in->delivery->options->docs.store), run, !is_unusable,
-				  &why);
+		(void)jobs_report(store_jobs(in->delivery->options->docs.store), run,
+				  !turn->is_unusable, &why);
 	if (!ok)
 		log_debug("cannot fetch from %s: %s", gateway->url, why.text);
 	return ok;
 }
 
-/* Each source adds what the earlier ones have left missing. */
-static bool read_sources(struct sources *s, struct intake *in)
+/* Each gateway adds what the earlier ones have left missing.  A slow one gives way, and goes on in a second round. */
+static bool read_gateways(const struct sources *s, struct intake *in)
 {
-	const size_t n_named = s->demand.n_gateways;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const size_t n_named = s->demand.n_gateways, n = n_named + s->n_configured;
+	struct gateway_turn *turns = arena_new_array(mem, struct gateway_turn, n);
 
-	if (s->has_archive && read_archive(in, &s->archive_error))
-		return true;
-	for (size_t i = 0; i < n_named + s->n_configured; i++) {
+	in->fetched_for = &s->demand;
+	for (size_t k = 0; k < 2 * n; k++) {
+		const size_t i = k < n ? k : k - n;
+
+		if (k >= n && !turns[i].gave_way)
+			continue;
 		if (!intake_flush(in, &(struct err){ 0 }) || in->failure.code != ERR_NONE)
 			return false;
 		in->dag_bytes = 0;
+		turns[i] = (struct gateway_turn){ .may_give_way = k < n && n > 1 };
 		if (i < n_named
 			    ? read_owners_gateway(
 				      &s->demand.gateways[(in->delivery->attempt + i) % n_named],
-				      in)
-			    : read_configured_gateway(&s->configured[i - n_named], in))
+				      in, &turns[i])
+			    : read_configured_gateway(&s->configured[i - n_named], in, &turns[i]))
 			return true;
 	}
 	return false;
@@ -183,12 +190,17 @@ static bool deliver(struct delivery *d, const struct copy *copy, struct sources 
 	if (!delivery_begin(d, copy, &in, err))
 		return false;
 	if (set_limits(&in, err))
-		is_whole = read_sources(sources, &in);
+		is_whole = d->uses_gateways ? read_gateways(sources, &in)
+					    : read_archive(&in, &sources->archive_error);
 	else
 		in.failure = *err;
+	if (d->uses_gateways && in.failure.code == ERR_CANCELED)
+		d->outcome = DELIVERY_PAUSED;
 	if (!delivery_end(d, &in, is_whole, err))
-		return false;
+		return d->outcome == DELIVERY_PAUSED;
 	*err = sources->archive_error;
+	if (err->code == ERR_CORRUPT)
+		d->outcome = DELIVERY_HOPELESS;
 	return is_whole || err->code == ERR_NONE;
 }
 
@@ -208,10 +220,13 @@ bool delivery_from_outside(struct delivery *d, struct err *err)
 			waiting[n++] = &view.copies[i];
 	if (n > 0 && !find_sources(d, &view, mem, &sources, err))
 		return false;
-	if (!sources.has_archive && sources.demand.n_gateways + sources.n_configured == 0) {
+	if (d->uses_gateways ? sources.demand.n_gateways + sources.n_configured == 0
+			     : !sources.has_archive) {
 		d->outcome = DELIVERY_UNNEEDED;
 		return true;
 	}
+	if (d->uses_gateways && sources.has_archive && d->attempt == 0)
+		return true; /* the off-site copy comes first */
 	copy = choose_target(d, waiting, n);
 	return !copy || deliver(d, copy, &sources, err);
 }

@@ -11,12 +11,17 @@
 #define CAR_MISSES_MAX \
 	3 /* CARs that were useless or wasteful; then only single blocks are asked for */
 #define WASTE_BYTES (UINT64_C(16) << 20)
+#define PACE_US     (10 * US_PER_S)
+#define PACE_BYTES  (UINT64_C(1) << 20) /* a gateway that brings less in that time is slow */
 
 enum format { FORMAT_CAR, FORMAT_RAW };
 
 struct fetch {
 	const struct gateway *gateway;
 	struct intake *in;
+	struct gateway_turn *turn;
+	int64_t pace_due_us;
+	uint64_t paced_bytes;
 	struct frontier *frontier;
 	uint64_t n_received; /* wanted blocks */
 	unsigned car_misses;
@@ -54,13 +59,34 @@ static bool take_block(struct fetch *f, const struct car_block *block, struct er
 	return !f->is_over;
 }
 
+static bool keeps_pace(struct fetch *f, struct err *err)
+{
+	const int64_t now_us = clock_mono_us(f->in->delivery->options->docs.clock);
+
+	if (!f->turn->may_give_way || now_us < f->pace_due_us)
+		return true;
+	f->turn->gave_way = f->pace_due_us != 0 && f->in->dag_bytes - f->paced_bytes < PACE_BYTES;
+	f->pace_due_us = now_us + PACE_US;
+	f->paced_bytes = f->in->dag_bytes;
+	return !f->turn->gave_way ||
+	       err_set(err, ERR_TIMEOUT, "slow, so other gateways are asked first");
+}
+
+static bool goes_on(void *fetch, struct err *err)
+{
+	struct fetch *f = fetch;
+
+	if (!f->is_over)
+		f->is_over = !intake_goes_on(f->in, err) || !keeps_pace(f, err);
+	return !f->is_over;
+}
+
 static bool take_raw(void *fetch, struct slice bytes, struct err *err)
 {
 	struct fetch *f = fetch;
 	struct buf *input = car_blocks_input(&f->reply);
 
-	f->is_over = !intake_goes_on(f->in, err);
-	if (f->is_over)
+	if (!goes_on(f, err))
 		return false;
 	f->is_rejected = input->len - f->reply.at > BLOCK_MAX;
 	buf_add_slice(input, bytes);
@@ -87,9 +113,9 @@ static bool take_car(void *fetch, struct slice bytes, struct err *err)
 static enum gateway_outcome ask_once(struct fetch *f, const struct cid *cid, enum format format)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct gateway_request request = { .accept = "application/vnd.ipld.raw",
-					   .take = take_raw,
-					   .ctx = f };
+	struct gateway_request request = {
+		.accept = "application/vnd.ipld.raw", .take = take_raw, .goes_on = goes_on, .ctx = f
+	};
 	const char *query = "format=raw";
 	enum gateway_outcome outcome;
 	char text[CID_TEXT_MAX];
@@ -121,7 +147,7 @@ static bool ask(struct fetch *f, const struct cid *cid, enum format format)
 	for (int64_t made = 1; !f->is_over; made++) {
 		const enum gateway_outcome outcome = ask_once(f, cid, format);
 
-		f->is_unusable = outcome == GATEWAY_UNUSABLE;
+		f->is_unusable = !f->is_over && outcome == GATEWAY_UNUSABLE;
 		f->is_over |= f->is_unusable;
 		if (f->n_received > n_before || outcome != GATEWAY_TRANSIENT)
 			break;
@@ -200,12 +226,12 @@ static bool ask_root_again(struct fetch *f, const struct cid *root)
 	return f->car_misses < CAR_MISSES_MAX && ask(f, root, FORMAT_CAR);
 }
 
-bool gateway_fetch(const struct gateway *gateway, struct intake *in, bool *is_unusable,
+bool gateway_fetch(const struct gateway *gateway, struct intake *in, struct gateway_turn *turn,
 		   struct err *err)
 {
 	CLEANUP(frontier_free) struct frontier *frontier = NULL;
 	const struct cid *root = &in->delivery->cid;
-	struct fetch f = { .gateway = gateway, .in = in };
+	struct fetch f = { .gateway = gateway, .in = in, .turn = turn };
 	char text[CID_TEXT_MAX];
 	struct rand rand;
 
@@ -214,11 +240,10 @@ bool gateway_fetch(const struct gateway *gateway, struct intake *in, bool *is_un
 	do
 		fetch_missing(&f);
 	while (ask_root_again(&f, root));
-	*is_unusable = false;
 	if (!f.is_over && frontier_size(frontier) == 0)
 		return true;
 	*err = f.is_over ? f.why : f.missing_why;
-	*is_unusable = f.is_unusable || err->code == ERR_DENIED;
+	turn->is_unusable = f.is_unusable || err->code == ERR_DENIED;
 	if (f.is_over || cid_eq(&f.missing, root))
 		return false;
 	cid_text(&f.missing, 0, text);

@@ -10,7 +10,14 @@
 
 #include "role/relay/intake.h"
 
-/* Sets *is_unusable if the gateway cannot be reached or refuses the caller.  A failure of the intake is in its
- * `failure`. */
-bool gateway_fetch(const struct gateway *gateway, struct intake *in, bool *is_unusable,
+struct gateway_turn {
+	bool may_give_way; /* if it is slow, because other gateways wait */
+
+	/* Results; false at first. */
+	bool gave_way;
+	bool is_unusable; /* the failure is not about this CID */
+};
+
+/* True if the target has the whole DAG now. */
+bool gateway_fetch(const struct gateway *gateway, struct intake *in, struct gateway_turn *turn,
 		   struct err *err) MUST_CHECK;

@@ -144,6 +144,7 @@ enum gateway_outcome gateways_get(struct gateways *all, const struct gateway *ga
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct fetch_transfer transfer = { .stopping = all->options.stopping,
 						 .take = request->take,
+						 .goes_on = request->goes_on,
 						 .ctx = request->ctx };
 	const char *const headers[] = { arena_printf(mem, "Accept: %s", request->accept), NULL };
 	struct fetch_request get = { .url = arena_printf(mem, "%s%s", gateway->url, request->path),
@@ -160,6 +161,9 @@ enum gateway_outcome gateways_get(struct gateways *all, const struct gateway *ga
 		get.header = is_trusted ? token_header(all, get.url, mem) : NULL;
 		if (get.header) /* a token has its own rate limit */
 			site = gateway->url;
+		/* A reply to one owner must not pause the others (rule R15). */
+		if (gateway->owner.len > 0)
+			site = arena_printf(mem, "%.*s %s", SLICE_FMT(gateway->owner), site);
 		if (!await_pause(all, site, why))
 			return GATEWAY_UNUSABLE;
 		if (!fetch_url(is_trusted ? all->trusting : all->checking, &get, mem, &reply, why))

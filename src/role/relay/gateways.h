@@ -39,6 +39,7 @@ enum gateway_outcome {
 struct gateway_request {
 	const char *path, *accept;
 	bool (*take)(void *ctx, struct slice bytes, struct err *err);
+	bool (*goes_on)(void *ctx, struct err *err);
 	void *ctx;
 };
 

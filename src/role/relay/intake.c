@@ -4,6 +4,7 @@
 #include "dag/block_hash.h"
 #include "dag/block_links.h"
 #include "kubo/classify.h"
+#include "service/deny.h"
 
 #define REVIEW_US (3 * US_PER_S)
 
@@ -39,6 +40,24 @@ bool intake_flush(struct intake *in, struct err *err)
 	return !has_news || tell_worker(in, &in->delivery->cid, CONFIRM_PIN, err);
 }
 
+/* A gateway may be as slow as it likes, and a later attempt goes on with what has arrived. */
+static bool review_fetch(const struct intake *in, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct delivery *d = in->delivery;
+	struct relay_demand demand;
+	struct cid_view view;
+
+	if (!delivery_takes_blocks(d->options->nodes, d->target))
+		return err_set(err, ERR_CANCELED,
+			       "the node is down, collects garbage or cannot write");
+	if (!delivery_view(d, mem, &view, err))
+		return false;
+	demand = relay_demand_of(&view, mem);
+	return relay_same_gateways(&demand, in->fetched_for) ||
+	       err_set(err, ERR_CANCELED, "the origins have changed");
+}
+
 static bool review(struct intake *in, struct err *err)
 {
 	const struct relay_options *o = in->delivery->options;
@@ -60,7 +79,9 @@ static bool review(struct intake *in, struct err *err)
 	/* Kubo stores blocks in large batches, and its worker would take a slow transfer for a stall. */
 	if (!intake_flush(in, err) || !delivery_waits(in->delivery, in->mode, &waits, err))
 		return false;
-	return waits || err_set(err, ERR_CANCELED, "the copy no longer waits for blocks");
+	if (!waits)
+		return err_set(err, ERR_CANCELED, "the copy no longer waits for blocks");
+	return !in->fetched_for || review_fetch(in, err);
 }
 
 bool intake_goes_on(struct intake *in, struct err *err)
@@ -117,6 +138,20 @@ static bool vouch(struct intake *in, const struct cid *cid, struct err *err)
 	return !block_can_check(cid) || tell_worker(in, cid, CONFIRM_BLOCK, err);
 }
 
+static bool screen(const struct intake *in, const struct cid *cid, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct deny *denied;
+	char text[CID_TEXT_MAX];
+
+	if (!deny_find(in->delivery->options->docs.store, cid, mem, &denied, err))
+		return false;
+	if (!denied)
+		return true;
+	cid_text(cid, 0, text);
+	return err_set(err, ERR_DENIED, "the block %s is on the deny list", text);
+}
+
 bool intake_put(void *intake, const struct car_block *block, struct err *err)
 {
 	CLEANUP(buf_free) struct buf local = { 0 };
@@ -125,6 +160,8 @@ bool intake_put(void *intake, const struct car_block *block, struct err *err)
 
 	if (!intake_goes_on(in, err))
 		return false;
+	if (in->screens_blocks && !screen(in, &block->cid, err))
+		return stop(in, err);
 	if (in->is_repair && !read_local(in, &block->cid, &local, &state, err))
 		return false;
 	if (state != BLOCK_MISSING)

@@ -11,8 +11,10 @@ struct intake {
 	const struct delivery *delivery;
 	struct node_import import; /* its link holds the target */
 	enum pin_mode mode;
-	bool is_repair;           /* the target may have corrupt blocks */
-	uint64_t allowance, room; /* for `dag_bytes` and `new_bytes` */
+	bool is_repair;                         /* the target may have corrupt blocks */
+	uint64_t allowance, room;               /* for `dag_bytes` and `new_bytes` */
+	bool screens_blocks;                    /* against the deny list */
+	const struct relay_demand *fetched_for; /* of a fetch from gateways; otherwise NULL */
 
 	uint64_t dag_bytes, new_bytes, reported_bytes;
 	/* Why no source can go on.  ERR_EXHAUSTED is a limit, and ERR_CANCELED means that no block is needed any more. */

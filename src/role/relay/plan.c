@@ -86,3 +86,12 @@ struct relay_demand relay_demand_of(const struct cid_view *view, struct arena *m
 		relay_demand_add(&demand, &requests[i], n, mem);
 	return demand;
 }
+
+bool relay_same_gateways(const struct relay_demand *a, const struct relay_demand *b)
+{
+	bool same = a->n_gateways == b->n_gateways;
+
+	for (size_t i = 0; same && i < a->n_gateways; i++)
+		same = strcmp(a->gateways[i].url, b->gateways[i].url) == 0;
+	return same;
+}

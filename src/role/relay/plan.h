@@ -29,3 +29,6 @@ void relay_demand_add(struct relay_demand *demand, const struct request *request
 
 /* The demand of all requests in a view. */
 struct relay_demand relay_demand_of(const struct cid_view *view, struct arena *mem);
+
+/* Whether two demands name the same gateways. */
+bool relay_same_gateways(const struct relay_demand *a, const struct relay_demand *b);

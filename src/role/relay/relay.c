@@ -18,8 +18,11 @@ struct job_key {
 
 struct copy_relay {
 	const struct relay_options *options;
-	pthread_mutex_t lock;    /* of what follows; it is not held during a delivery */
-	struct work_queue queue; /* the time of a job is the last revision of its requests */
+	pthread_mutex_t lock; /* of what follows; it is not held during a delivery */
+	/* The time of a job is the last revision of its requests. */
+	struct work_queue copies;  /* from nodes and from the off-site copy */
+	struct work_queue fetches; /* from gateways */
+	unsigned n_fetching;
 	bool has_overflowed;
 };
 
@@ -28,7 +31,8 @@ struct copy_relay *copy_relay_new(const struct relay_options *options)
 	struct copy_relay *r = xcalloc(1, sizeof(*r));
 
 	r->options = options;
-	work_queue_init(&r->queue, QUEUE_MAX, RELAY_THREADS_PER_OWNER);
+	work_queue_init(&r->copies, QUEUE_MAX, RELAY_THREADS_PER_OWNER);
+	work_queue_init(&r->fetches, QUEUE_MAX, RELAY_THREADS_PER_OWNER);
 	pthread_mutex_init(&r->lock, NULL);
 	return r;
 }
@@ -37,21 +41,22 @@ void copy_relay_free(struct copy_relay *r)
 {
 	if (!r)
 		return;
-	work_queue_free(&r->queue);
+	work_queue_free(&r->copies);
+	work_queue_free(&r->fetches);
 	pthread_mutex_destroy(&r->lock);
 	xfree(r);
 }
 
-static bool has_common_source(const struct relay_options *o)
+static bool has_configured_gateway(const struct relay_options *o)
 {
 	size_t n;
 
 	(void)gateways_configured(o->gateways, &n);
-	return n > 0 || o->archive.objects;
+	return n > 0;
 }
 
-void copy_relay_add(struct copy_relay *r, uint32_t target, struct slice cid,
-		    const struct relay_demand *demand)
+static void enqueue(struct copy_relay *r, struct work_queue *queue, uint32_t target,
+		    struct slice cid, const struct relay_demand *demand)
 {
 	const struct relay_options *o = r->options;
 	const bool is_urgent = target > 0 || demand->n_gateways > 0;
@@ -59,30 +64,39 @@ void copy_relay_add(struct copy_relay *r, uint32_t target, struct slice cid,
 	struct work *job;
 	bool wakes;
 
-	if (demand->owners.n == 0 || (!is_urgent && !has_common_source(o)))
-		return;
 	memcpy(key.cid, cid.ptr, cid.len);
 	pthread_mutex_lock(&r->lock);
-	job = work_add(&r->queue, SLICE_OF(&key, sizeof(key.target) + cid.len),
+	job = work_add(queue, SLICE_OF(&key, sizeof(key.target) + cid.len),
 		       demand->n_gateways > 0 ? demand->gateways[0].owner : demand->owners.at[0],
 		       is_urgent ? 0 : clock_mono_us(o->docs.clock) + HEAD_START_US);
 	r->has_overflowed |= !job;
 	if (job && job->time_us != 0 &&
 	    job->time_us < (int64_t)demand->last_rev) /* a retry, or a new origin */
-		work_hurry(&r->queue, job);
+		work_hurry(queue, job);
 	if (job)
 		job->time_us = (int64_t)demand->last_rev;
-	wakes = r->queue.jobs.n == 1 || (job && job->state == WORK_READY);
+	wakes = queue->jobs.n == 1 || (job && job->state == WORK_READY);
 	pthread_mutex_unlock(&r->lock);
 	if (wakes)
 		o->wake(o->wake_ctx);
+}
+
+void copy_relay_add(struct copy_relay *r, uint32_t target, struct slice cid,
+		    const struct relay_demand *demand)
+{
+	if (demand->owners.n == 0)
+		return;
+	if (target > 0 || r->options->archive.objects)
+		enqueue(r, &r->copies, target, cid, demand);
+	if (target == 0 && (demand->n_gateways > 0 || has_configured_gateway(r->options)))
+		enqueue(r, &r->fetches, target, cid, demand);
 }
 
 void copy_relay_hint(struct copy_relay *r, struct slice cid, const struct wanted_request *requests,
 		     size_t n)
 {
 	CLEANUP(arena_free) struct arena *mem = NULL;
-	bool may_have_source = has_common_source(r->options);
+	bool may_have_source = has_configured_gateway(r->options) || r->options->archive.objects;
 	struct relay_demand demand;
 
 	for (size_t i = 0; i < n; i++)
@@ -101,7 +115,7 @@ bool copy_relay_is_full(struct copy_relay *r)
 	bool is_full;
 
 	pthread_mutex_lock(&r->lock);
-	is_full = work_queue_is_full(&r->queue);
+	is_full = work_queue_is_full(&r->copies) || work_queue_is_full(&r->fetches);
 	pthread_mutex_unlock(&r->lock);
 	return is_full;
 }
@@ -131,20 +145,40 @@ static void report(const struct delivery *d, bool ok, const struct err *why)
 		log_warn("cannot deliver %s to a node: %s", text, why->text);
 }
 
-static enum delivery_outcome run_job(const struct relay_options *o, struct slice key,
-				     unsigned attempt)
+static enum delivery_outcome run_job(struct delivery d, struct slice key)
 {
 	const struct slice cid = SLICE_OF(key.ptr + sizeof(uint32_t), key.len - sizeof(uint32_t));
-	struct delivery d = { .options = o, .attempt = attempt, .outcome = DELIVERY_LATER };
+	const struct relay_options *o = d.options;
 	struct err why;
+	bool ok;
 
 	memcpy(&d.target, key.ptr, sizeof(d.target));
 	if (!(shards_owned(&o->shards) >> store_shard(o->docs.store, cid) & 1) ||
 	    !cid_decode(cid, &d.cid, &why))
 		return DELIVERY_UNNEEDED;
-	report(&d, d.target > 0 ? delivery_from_nodes(&d, &why) : delivery_from_outside(&d, &why),
-	       &why);
+	ok = d.target > 0 ? delivery_from_nodes(&d, &why) : delivery_from_outside(&d, &why);
+	/* A miss at the gateways must not clear a failure of the off-site copy. */
+	if (!ok || !d.uses_gateways || d.outcome == DELIVERY_DONE)
+		report(&d, ok, &why);
 	return d.outcome;
+}
+
+/* With the lock held.  A fetch waits while its CID is read from the off-site copy. */
+static struct work *take_fetch(struct copy_relay *r, int64_t now_us, int64_t *due_us)
+{
+	struct work *job;
+
+	while (r->n_fetching < RELAY_GATEWAY_THREADS &&
+	       (job = work_take(&r->fetches, now_us, due_us))) {
+		const struct work *restore = map_get(&r->copies.jobs, map_key(job));
+
+		if (job->attempts == 0 || !restore || restore->state != WORK_RUNNING) {
+			r->n_fetching++;
+			return job;
+		}
+		work_retry(&r->fetches, job, now_us + PAUSE_MIN_US);
+	}
+	return NULL;
 }
 
 /* Also after a success the copy stays open for a moment, until its worker has reported it. */
@@ -152,25 +186,35 @@ void copy_relay_step(struct copy_relay *r, int64_t *due_us)
 {
 	struct backoff pauses = { .first = PAUSE_MIN_US, .max = US_PER_H, .factor = 2 };
 	struct clock *clock = r->options->docs.clock;
+	struct delivery d = { .options = r->options, .outcome = DELIVERY_LATER };
+	const int64_t now_us = clock_mono_us(clock);
 	enum delivery_outcome outcome;
+	struct work_queue *queue;
 	struct work *job;
-	unsigned attempt;
 
 	pthread_mutex_lock(&r->lock);
-	*due_us = clock_mono_us(clock) + (r->queue.jobs.n > 0 ? HEAD_START_US : US_PER_H);
-	job = work_take(&r->queue, clock_mono_us(clock), due_us);
-	attempt = job ? job->attempts : 0;
+	*due_us = now_us + (r->copies.jobs.n + r->fetches.jobs.n > 0 ? HEAD_START_US : US_PER_H);
+	job = take_fetch(r, now_us, due_us);
+	d.uses_gateways = job != NULL;
+	queue = d.uses_gateways ? &r->fetches : &r->copies;
+	job = job ? job : work_take(queue, now_us, due_us);
+	d.attempt = job ? job->attempts : 0;
 	pthread_mutex_unlock(&r->lock);
 	if (!job)
 		return;
-	outcome = run_job(r->options, map_key(job), attempt);
-	if (outcome == DELIVERY_DONE) /* repeating it is costly, and does not help */
+	outcome = run_job(d, map_key(job));
+	if (outcome != DELIVERY_LATER) /* repeating it is costly, and rarely helps */
 		pauses.max = US_PER_DAY;
 	*due_us = clock_mono_us(clock);
 	pthread_mutex_lock(&r->lock);
+	r->n_fetching -= d.uses_gateways;
+	if (outcome == DELIVERY_PAUSED) { /* before its worker takes it for a stall */
+		job->attempts = d.attempt = 0;
+		pauses.first = US_PER_S;
+	}
 	if (outcome == DELIVERY_UNNEEDED)
-		work_finish(&r->queue, job);
+		work_finish(queue, job);
 	else
-		work_retry(&r->queue, job, *due_us + backoff_delay(pauses, attempt));
+		work_retry(queue, job, *due_us + backoff_delay(pauses, d.attempt));
 	pthread_mutex_unlock(&r->lock);
 }

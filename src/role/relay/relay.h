@@ -10,7 +10,8 @@
 #include "reconcile/reconcile.h"
 #include "role/relay/delivery.h"
 
-#define RELAY_THREADS           8
+#define RELAY_THREADS           10
+#define RELAY_GATEWAY_THREADS   7 /* of those, so that slow gateways delay no repair */
 #define RELAY_THREADS_PER_OWNER 3
 
 struct copy_relay;
