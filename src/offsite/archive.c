@@ -32,61 +32,104 @@ static bool read_manifest(struct folder folder, const struct cid *cid, struct ar
 	       err_set(err, ERR_CORRUPT, "the manifest is that of another CID");
 }
 
-/* `only` may be NULL, and so may the sink's function. */
-static bool send_blocks(struct car_blocks *car, const struct cid *only, struct block_sink sink,
-			struct err *err)
+struct reading {
+	struct folder folder;
+	const struct cid *only; /* NULL: all blocks */
+	struct block_sink sink; /* its function may be NULL */
+	struct err damage;      /* the first that was found */
+};
+
+/* False unless the error is damage, after which the reading goes on. */
+static bool goes_on_after(struct reading *r, const struct err *err)
+{
+	if (r->damage.code == ERR_NONE)
+		r->damage = *err;
+	return err->code == ERR_CORRUPT;
+}
+
+/* A block whose hash cannot be computed is trusted only in a part that `is_intact`. */
+static bool send_blocks(struct reading *r, struct car_blocks *car, bool is_intact, struct err *err)
 {
 	struct car_block block;
 	bool taken;
 
-	for (;;) {
-		if (!car_blocks_take(car, &block, &taken, err))
-			return err_set(err, ERR_CORRUPT, "a part is not a CAR file");
+	while (car_blocks_take(car, &block, &taken, err)) {
 		if (!taken)
 			return true;
-		if (block_can_check(&block.cid) && !block_matches(&block.cid, block.data))
-			return err_set(err, ERR_CORRUPT, "a block does not match its CID");
-		if (!sink.put || (only && !cid_eq(&block.cid, only)))
+		if (block_can_check(&block.cid) ? !block_matches(&block.cid, block.data)
+						: !is_intact) {
+			err_set(err, ERR_CORRUPT, "a block does not match its CID");
+			(void)goes_on_after(r, err);
 			continue;
-		if (!sink.put(sink.ctx, &block, err))
+		}
+		if (!r->sink.put || (r->only && !cid_eq(&block.cid, r->only)))
+			continue;
+		if (!r->sink.put(r->sink.ctx, &block, err))
 			return false;
 	}
+	err_set(err, ERR_CORRUPT, "a part is not a CAR file");
+	return goes_on_after(r, err);
 }
 
-static bool read_part(struct folder folder, const struct part *part, const struct cid *only,
-		      struct block_sink sink, struct err *err)
+static bool read_part(struct reading *r, const struct part *part, struct err *err)
 {
 	struct car_blocks car = { 0 };
-	const bool ok = folder_read_part(folder, part, car_blocks_input(&car), err) &&
-			send_blocks(&car, only, sink, err);
+	const bool is_intact = folder_read_part(r->folder, part, car_blocks_input(&car), err);
+	const bool ok =
+		(is_intact || goes_on_after(r, err)) && send_blocks(r, &car, is_intact, err);
 
 	car_blocks_free(&car);
 	return ok;
+}
+
+static bool check_part(struct folder folder, const struct part *part, struct err *err)
+{
+	struct reading r = { .folder = folder };
+
+	if (!read_part(&r, part, err))
+		return false;
+	*err = r.damage;
+	return err->code == ERR_NONE;
+}
+
+/* Stands in for a lost manifest. */
+static bool list_parts(struct folder folder, struct arena *mem, struct manifest *out,
+		       struct err *err)
+{
+	struct object_page files;
+
+	if (!objects_list_all(folder.objects, folder.path, mem, &files, err))
+		return false;
+	*out = (struct manifest){ .mode = PIN_RECURSIVE,
+				  .parts = arena_new_array(mem, struct part, files.n) };
+	for (size_t i = 0; i < files.n; i++)
+		if (slice_ends_with(slice_str(files.at[i].name), ".car"))
+			out->parts[out->n_parts++] =
+				(struct part){ .name = files.at[i].name, .sha256 = "" };
+	return true;
 }
 
 bool archive_read(struct archive a, const struct cid *cid, enum pin_mode mode,
 		  struct block_sink sink, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const struct folder folder = archive_folder(a, ARCHIVE_CONTENT, cid, mem);
-	struct err damage = { 0 };
+	struct reading r = { .folder = archive_folder(a, ARCHIVE_CONTENT, cid, mem),
+			     .only = mode == PIN_DIRECT ? cid : NULL,
+			     .sink = sink };
 	struct manifest m;
 
-	if (!read_manifest(folder, cid, mem, &m, err))
+	if (!read_manifest(r.folder, cid, mem, &m, err) &&
+	    !(goes_on_after(&r, err) && list_parts(r.folder, mem, &m, err)))
 		return false;
 	if (m.mode < mode)
 		return err_set(err, ERR_INVALID, "only the root block was written");
-	if (mode == PIN_DIRECT) /* an export starts with the root */
-		return read_part(folder, &m.parts[0], cid, sink, err);
-	for (size_t i = 0; i < m.n_parts; i++) {
-		if (read_part(folder, &m.parts[i], NULL, sink, err))
-			continue;
-		if (err->code != ERR_CORRUPT)
+	if (mode == PIN_DIRECT && m.n_parts > 1) /* an export starts with the root */
+		m.n_parts = 1;
+	for (size_t i = 0; i < m.n_parts; i++)
+		if (!read_part(&r, &m.parts[i], err))
 			return false;
-		damage = *err;
-	}
-	*err = damage;
-	return damage.code == ERR_NONE;
+	*err = r.damage;
+	return err->code == ERR_NONE;
 }
 
 /* False unless the error is damage. */
@@ -119,7 +162,7 @@ bool archive_survey(struct archive a, const struct cid *cid, double share, struc
 			continue;
 		}
 		if ((double)(uint32_t)rand_u64(&rand) >= share * 0x1p32 ||
-		    read_part(folder, part, NULL, (struct block_sink){ 0 }, err))
+		    check_part(folder, part, err))
 			continue;
 		if (!note_damage(out, err, mem))
 			return false;

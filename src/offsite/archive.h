@@ -27,7 +27,7 @@ struct folder archive_folder(struct archive a, const char *kind, const struct ci
 bool archive_entry_cid(const struct object_entry *entry, struct cid *out);
 
 /* Sends the blocks of a CID.  ERR_CORRUPT if its files are missing or damaged, and ERR_INVALID if they lack the mode.
- * A damaged part is reported after the blocks of all other parts were sent (rule R20). */
+ * Damage is reported after all good blocks were sent (rule R20). */
 bool archive_read(struct archive a, const struct cid *cid, enum pin_mode mode,
 		  struct block_sink sink, struct err *err) MUST_CHECK;
 

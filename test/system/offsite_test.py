@@ -13,6 +13,7 @@ import time
 import servers
 from database_user import attention, manual_blocks
 from distributed import Proxy, two_servers
+from origins_test import Gateway
 from payments import restart_at
 from scrub_test import block_file, corrupt
 from servers import stays, until
@@ -202,6 +203,58 @@ class Repair(OffsiteStory):
         self.assertEqual(len(p.cli("pin", "ls", "--owner", FOUND, "--json").stdout.splitlines()), 1)
 
 
+class Undo(OffsiteStory):
+    def removed_and_collected(self):
+        """A written pin, with its `leaves`."""
+        pin = self.add(MIB)
+        self.sync()
+        pin["leaves"] = self.node.ipfs("refs", pin["cid"]).split()
+        self.p.unpin(pin["id"])
+        self.collect(pin)
+        return pin
+
+    def undo(self, pin):
+        self.p.cli("pin", "restore", pin["id"], "--timeout", "1ms", code=1)
+
+    def test_a_damaged_part_gives_its_good_blocks(self):
+        self.serve()
+        pin = self.removed_and_collected()
+        self.flip(self.files(pin, ".car")[0])
+        self.undo(pin)
+        until(lambda: [self.node.has(leaf) for leaf in pin["leaves"]] == [True] * 3 + [False], "three are back")
+
+    def test_the_parts_are_enough_without_manifest_and_index(self):
+        self.serve()
+        pin = self.removed_and_collected()
+        self.sync()
+        manifest, entry = self.files(pin, ".json")
+        self.place.delete(entry)
+        self.assertIn("0 CIDs intact", self.offline("offsite", "check").stdout)
+        self.place.delete(manifest)
+        self.undo(pin)
+        self.await_bytes(pin)
+
+    def test_a_denied_block_does_not_come_back_inside_another_root(self):
+        p = self.serve()
+        pin = self.removed_and_collected()
+        p.cli("deny", "add", pin["leaves"][1])
+        self.undo(pin)
+        until(lambda: f"{pin['leaves'][1]} is on the deny list" in p.log.read_text(), "the delivery stops")
+        self.assertFalse(self.node.has(pin["leaves"][1]))
+
+    def test_silent_gateways_do_not_delay_it(self):
+        ended = threading.Event()
+        self.addCleanup(ended.set)
+        gateway = Gateway(lambda *_: ended.wait() and (504, {}))
+        p = self.serve(origins_gateways=gateway.url)
+        pin = self.removed_and_collected()
+        for _ in range(6):
+            p.pin(Block().text)
+        until(lambda: len(gateway.requests) >= 3, "the owner's fetches wait")
+        self.undo(pin)
+        until(lambda: self.node.pinned(pin["cid"]), "it is back")
+
+
 class FireDrill(OffsiteStory):
     def paste(self, heading):
         """The test plays systemd and answers the question."""
@@ -216,7 +269,8 @@ class FireDrill(OffsiteStory):
     def test_every_written_pin_returns_after_the_loss_of_the_server_and_all_nodes(self):
         old = servers.Kubos(self.home / "old", 3)
         addresses = [Proxy(node.port) for node in old.nodes]
-        p = self.serve([f"http://127.0.0.1:{a.port}" for a in addresses], worker_retry_min="10m", worker_retry_max="10m")
+        urls = [f"http://127.0.0.1:{address.port}" for address in addresses]
+        p = self.serve(urls, worker_retry_min="10m", worker_retry_max="10m")
         until(lambda: len(p.peers()) == 3, "the nodes are known")
         settings = ("--name", "large", "--tag", "t", "--meta", "k=v", "--replicas", "2", "--ttl", "9d")
         large, small = self.add(20 * MIB, "--owner", "ada", *settings), self.add()

@@ -34,7 +34,7 @@ static void add_damage(struct check *c, const struct cid *cid, const char *probl
 		printf("%s  %s\n", text, problem);
 }
 
-/* Entries are written after the manifest, so files without either are those of a write that has not ended. */
+/* Entries are written last, so files without one are those of a write that has not ended. */
 static bool check_content(struct check *c, const struct cid *cid, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -46,7 +46,7 @@ static bool check_content(struct check *c, const struct cid *cid, struct err *er
 		return false;
 	if (found.good.n == 0)
 		return true;
-	if (found.manifest.n_parts + index.n + index.n_malformed == 0)
+	if (index.n + index.n_malformed == 0 && (found.manifest.n_parts == 0 || !found.problem))
 		c->n_unfinished++;
 	else if (found.problem)
 		add_damage(c, cid, found.problem, mem);

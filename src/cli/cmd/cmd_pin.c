@@ -187,7 +187,7 @@ static void print_kept(struct arena *mem, const json_t *pin)
 static void print_outside(struct arena *mem, const json_t *pin)
 {
 	static const char *const reasons[][2] = {
-		{ "damaged", "damaged; it is written again from a node" },
+		{ "damaged", "damaged; it is written again if a node has the content" },
 		{ "denied", "neither written nor read, because the content is denied" },
 		{ "left_out", "not written, because its owner is left out" },
 		{ "other_zone", "not written, because its zones do not include offsite.zone" },

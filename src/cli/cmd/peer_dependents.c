@@ -84,7 +84,8 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 		      counted(n, "pin").text);
 	if (!list && (n > 0 || cursor))
 		(void)fprintf(stderr,
-			      " They fail unless somebody else provides their content. List them "
+			      " They fail unless an off-site copy or somebody else provides their "
+			      "content. List them "
 			      "with `pinfold node rm %s --lost --dry-run`.",
 			      peer);
 	(void)fputc('\n', stderr);

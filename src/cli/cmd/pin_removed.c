@@ -477,7 +477,8 @@ static enum exit_code report(struct restore *r, enum exit_code code)
 	if (back < json_array_size(r->made))
 		(void)fprintf(stderr,
 			      "%" PRIu64 " of them are not pinned yet. If their blocks were "
-			      "collected, they are fetched from the network; see `pinfold pin get "
+			      "collected, they are fetched from the network or an off-site copy; "
+			      "see `pinfold pin get "
 			      "ID`.\n",
 			      json_array_size(r->made) - back);
 	if (awaits_entry(r))

@@ -3,6 +3,8 @@
 #include "model/lost_found.h"
 
 #define INDEXED_AS_ENDED 1
+#define INDEXED_BUT_LOST \
+	2 /* the pin keeps its claim to the files, and its entry is written again */
 
 uint32_t index_fingerprint(const struct index_entry *entry)
 {
@@ -24,7 +26,8 @@ struct offsite_record offsite_with_index(struct offsite_record record,
 
 	for (size_t i = 0; i < record.n_pins; i++) {
 		pins[i] = record.pins[i];
-		pins[i].indexed = 0;
+		pins[i].indexed =
+			pins[i].indexed && record.files >= FILES_WHOLE ? INDEXED_BUT_LOST : 0;
 	}
 	record.pins = pins;
 	for (size_t i = 0; i < n; i++) {
@@ -33,7 +36,8 @@ struct offsite_record offsite_with_index(struct offsite_record record,
 		if (!pin) {
 			pin = &pins[n_pins++];
 			*pin = (struct offsite_pin){ .id = entries[i].id,
-						     .owner = entries[i].owner };
+						     .owner = entries[i].owner,
+						     .mode = PIN_RECURSIVE };
 		}
 		pin->indexed = index_fingerprint(&entries[i]);
 		if (entries[i].ended_at > pin->ended_at)
@@ -82,9 +86,12 @@ static enum offsite_state state_of(const struct offsite_view *v, const struct of
 
 	if (r->bar == OFFSITE_DENIED)
 		return OFFSITE_DENIED;
-	if (request_is_entry(
-		    r->request)) /* its former pin may have named zones, so it adds nothing */
-		return is_covered ? stored : OFFSITE_LEFT_OUT;
+	if (request_is_entry(r->request) && is_covered)
+		return stored;
+	/* Its former pin may have named zones, which are known only if it came from the index. */
+	if (request_is_entry(r->request) &&
+	    !pair_list_get(r->request->revision->meta, SLICE_LIT(META_FORMER_OWNER)))
+		return OFFSITE_LEFT_OUT;
 	if (!is_covered)
 		return r->bar;
 	if (is_indexed)
@@ -149,17 +156,35 @@ static bool is_expired(const struct offsite_view *v, const struct offsite_pin *p
 	return v->may_delete && pin->ended_at != 0 && v->now_us - pin->ended_at >= v->keep_us;
 }
 
-/* The last pins stay in the record until the files are gone, because they are the reason to delete them. */
+/* Whether a pin can do without the files, because a node has its content and it can be written again. */
+static bool is_copied(const struct offsite_view *v, const struct offsite_pin *pin)
+{
+	for (const struct offsite_request *r = v->requests; r < v->requests + v->n_requests; r++)
+		if (ulid_cmp(&r->request->create->request_id, &pin->id) == 0)
+			return r->is_open && r->copied_at > 0;
+	return false;
+}
+
+/* The last pins stay in the record until the files are gone, because they are the reason to delete them.  A direct
+ * pin does not keep a whole DAG: its block is written again. */
 static void plan_deletions(const struct offsite_view *v, struct offsite_plan *plan)
 {
 	struct offsite_record *record = &plan->record;
 	size_t n_kept = 0;
+	bool has_expired = false, is_needed = false;
 
-	plan->deletes = record->n_pins > 0;
-	for (size_t i = 0; i < record->n_pins; i++)
-		plan->deletes &= is_expired(v, &record->pins[i]);
-	if (plan->deletes)
+	for (size_t i = 0; i < record->n_pins; i++) {
+		has_expired |= is_expired(v, &record->pins[i]);
+		is_needed |=
+			!is_expired(v, &record->pins[i]) && record->pins[i].mode >= record->mode;
+	}
+	if (has_expired && !is_needed) {
+		plan->deletes = true;
+		for (size_t i = 0; plan->deletes && i < record->n_pins; i++)
+			plan->deletes =
+				is_expired(v, &record->pins[i]) || is_copied(v, &record->pins[i]);
 		return;
+	}
 	for (size_t i = 0; i < record->n_pins; i++) {
 		if (is_expired(v, &record->pins[i]))
 			plan->expired[plan->n_expired++] = record->pins[i].id;

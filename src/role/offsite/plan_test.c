@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "base/rand.h"
+#include "model/lost_found.h"
 #include "role/offsite/tally.h"
 
 #define NOW  1000
@@ -169,6 +170,58 @@ static void a_plan_that_was_carried_out_leaves_nothing_to_index_or_count(void **
 	map_free(&tally.owners);
 }
 
+static void a_direct_pin_neither_keeps_nor_pays_for_the_dag_of_another(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct offsite_tally tally = { 0 };
+	struct offsite_pin pins[2];
+	struct scene s;
+
+	set_up(&s, FILES_WHOLE, mem);
+	s.create.mode = s.pin.mode = PIN_DIRECT;
+	pins[0] = (struct offsite_pin){
+		.owner = SLICE_LIT("bob"), .mode = PIN_RECURSIVE, .indexed = 1, .ended_at = NOW - 1
+	};
+	pins[1] = s.pin;
+	s.view.record.pins = pins;
+	s.view.record.n_pins = 2;
+	tally_add(&tally, &s.view.record, 1);
+	assert_null(map_get(&tally.owners, s.pin.owner));
+	assert_non_null(map_get(&tally.owners, pins[0].owner));
+	map_free(&tally.owners);
+	assert_false(plan_of(&s).deletes);
+	pins[0].ended_at = NOW - KEEP;
+	assert_true(plan_of(&s).deletes);
+	s.described.copied_at = 0;
+	assert_false(plan_of(&s).deletes);
+	assert_int_equal(plan_of(&s).record.n_pins, 2);
+}
+
+static void a_lost_entry_is_written_again_although_no_node_has_the_pin(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct scene s;
+
+	set_up(&s, FILES_WHOLE, mem);
+	s.described.copied_at = 0;
+	s.view.record = offsite_with_index(s.view.record, NULL, 0, mem);
+	assert_true(offsite_record_serves(&s.view.record, s.pin.owner));
+	assert_int_equal(plan_of(&s).n_entries, 1);
+}
+
+static void only_entries_of_lost_found_from_the_index_are_written(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct pair former = { .key = SLICE_LIT(META_FORMER_OWNER), .value = SLICE_LIT("ada") };
+	struct scene s;
+
+	set_up(&s, FILES_NONE, mem);
+	s.create.owner = SLICE_LIT(LOST_FOUND);
+	assert_false(plan_of(&s).writes);
+	s.revision.meta = (struct pair_list){ .at = &former, .n = 1 };
+	assert_true(plan_of(&s).writes);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -177,6 +230,9 @@ int main(void)
 		cmocka_unit_test(files_go_only_after_a_recorded_end_and_the_period),
 		cmocka_unit_test(a_clock_in_doubt_starts_no_period),
 		cmocka_unit_test(a_plan_that_was_carried_out_leaves_nothing_to_index_or_count),
+		cmocka_unit_test(a_direct_pin_neither_keeps_nor_pays_for_the_dag_of_another),
+		cmocka_unit_test(a_lost_entry_is_written_again_although_no_node_has_the_pin),
+		cmocka_unit_test(only_entries_of_lost_found_from_the_index_are_written),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,7 +10,7 @@ static void add_to_owner(struct offsite_tally *tally, struct slice name, struct 
 		map_remove(&tally->owners, owner);
 }
 
-/* A pin of an owner who was left out has not put the content there. */
+/* Neither a direct pin nor that of an owner who was left out has put a DAG there. */
 static void add_ended(struct offsite_tally *tally, const struct offsite_record *record,
 		      int64_t bytes)
 {
@@ -18,7 +18,8 @@ static void add_ended(struct offsite_tally *tally, const struct offsite_record *
 
 	tally->totals.ended_bytes += bytes;
 	for (size_t i = 0; i < record->n_pins; i++)
-		if (record->pins[i].indexed || record->pins[i].state == OFFSITE_WAITING)
+		if (record->pins[i].mode >= record->mode &&
+		    (record->pins[i].indexed || record->pins[i].state == OFFSITE_WAITING))
 			(void)map_ensure(&seen, record->pins[i].owner, 1);
 	for (const void *owner = map_first(&seen); owner; owner = map_next(owner))
 		add_to_owner(tally, map_key(owner), (struct owner_tally){ .ended_bytes = bytes });

@@ -80,8 +80,8 @@ static bool survey(struct visit *v, bool reads_all, struct err *err)
 	if (!archive_survey(k->archive, v->cid, reads_all, v->mem, &found, err) ||
 	    !archive_read_entries(k->archive, v->cid, v->mem, &index, err))
 		return false;
-	record = offsite_with_index(record, index.at, index.n, v->mem);
 	record.files = files_found(v, &found, &index);
+	record = offsite_with_index(record, index.at, index.n, v->mem);
 	record.mode = found.manifest.n_parts > 0 ? found.manifest.mode : PIN_RECURSIVE;
 	record.bytes = manifest_bytes(&found.manifest);
 	for (size_t i = 0; found.manifest.n_parts == 0 && i < found.good.n; i++)

@@ -18,6 +18,6 @@ struct gateway_turn {
 	bool is_unusable; /* the failure is not about this CID */
 };
 
-/* True if the target has the whole DAG now. */
+/* True if the target has the whole DAG now.  A failure of the intake is in its `failure`. */
 bool gateway_fetch(const struct gateway *gateway, struct intake *in, struct gateway_turn *turn,
 		   struct err *err) MUST_CHECK;
