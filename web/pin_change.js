@@ -39,7 +39,8 @@ export async function replace(shown) {
 /** @param {Pin} shown */
 export const addOrigin = (shown) => formDialog({
   title: 'Add origin',
-  body: field('Address', 'origin', { required: true, placeholder: '/dns4/…/tcp/4001/p2p/12D3Koo…', hint: 'The multiaddr of a node that has the content, or the URL of a gateway.' }),
+  body: field('Address', 'origin', { required: true, placeholder: '/dns4/…/tcp/4001/p2p/12D3Koo…',
+    hint: 'The multiaddr of a node that has the content, or the URL of a gateway.' }),
   submit: 'Add',
   async run({ origin }) {
     /** @type {Pin} */

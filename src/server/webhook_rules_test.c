@@ -7,13 +7,14 @@ static void the_ports_of_configured_servers_are_refused(void **state UNUSED)
 {
 	static const char *allow[] = { "10.0.0.0/8" }, *hosts[] = { "10.0.0.1" },
 			  *nats[] = { "nats://user:secret@10.0.0.2" };
-	static const unsigned refused[] = { 9097, 9095, 9042, 10000, 19042,
-					    4222, 8222, 6222, 8181,  8200 };
+	static const unsigned refused[] = { 9097, 9095, 9042, 10000, 19042, 4222,
+					    8222, 6222, 8181, 8200,  9000 };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct config c = {
 		.listen = "10.0.0.5:9097",
 		.ipfs_cluster = { .listen = "", .proxy_listen = "10.0.0.5:9095" },
 		.cluster.address = "",
+		.offsite.url = "https://10.0.0.6:9000/pins",
 		.auth = { .server = "",
 			  .opa.url = "https://10.0.0.3:8181/v1/data",
 			  .vault.url = "https://10.0.0.4:8200" },

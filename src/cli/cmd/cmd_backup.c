@@ -97,7 +97,7 @@ static void print_result(const struct invocation *in, const char *store, const c
 {
 	CLEANUP(json)
 	json_t *result = json_pack("{ss ss ss*}", "store", store, "backup",
-				   strcmp(backup, "-") && !is_given(in, "from-offsite")
+				   strcmp(backup, "-") != 0 && !is_given(in, "from-offsite")
 					   ? dir_absolute(backup, in->mem)
 					   : backup,
 				   "old_store", old_store);
