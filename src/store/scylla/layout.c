@@ -67,6 +67,11 @@ unsigned layout_hashed_columns(enum table table)
 	return placings[table].hashed;
 }
 
+unsigned layout_drop_columns(enum table table)
+{
+	return table == TABLE_EVENT_LOG ? layout_hashed_columns(table) : 0;
+}
+
 bool layout_is_even(enum table table)
 {
 	return placings[table].hashed == 0 && placings[table].bits == BUCKET_BITS;
@@ -664,8 +669,8 @@ void layout_text(const struct layout_statement *s, const char *keyspace, struct 
 		buf_add_str(out, "SELECT DISTINCT place");
 		break;
 	case LAYOUT_DROP:
-		buf_printf(out, "DELETE FROM %s.%s" LAYOUT_SUFFIX " WHERE place = ?", keyspace,
-			   schema->name);
+		buf_printf(out, "DELETE FROM %s.%s" LAYOUT_SUFFIX, keyspace, schema->name);
+		put_where(schema, layout_drop_columns(s->table), out);
 		return;
 	}
 	buf_printf(out, " FROM %s.%s" LAYOUT_SUFFIX " WHERE token(place) > ? AND token(place) <= ?",

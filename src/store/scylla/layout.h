@@ -134,7 +134,7 @@ enum layout_verb {
 			  `after`, and up to what if `until`: all columns */
 	LAYOUT_RANGE,  /* the token before the first and the last: all columns */
 	LAYOUT_SWEEP,  /* as LAYOUT_RANGE, past the cache; only ScyllaDB accepts it */
-	LAYOUT_DROP,   /* place: all in it */
+	LAYOUT_DROP,   /* place, layout_drop_columns() key columns: all such rows */
 	LAYOUT_PLACES, /* as LAYOUT_RANGE: places alone */
 };
 
@@ -146,6 +146,8 @@ struct layout_statement {
 	bool after, until;
 	bool dated; /* PUT and DELETE: takes its own timestamp; see layout_dates_last() */
 };
+/* The key columns that LAYOUT_DROP names.  Streams with the same hash share their partitions. */
+unsigned layout_drop_columns(enum table table);
 /* Whether the timestamp of a dated statement is its last value; otherwise it is the first. */
 bool layout_dates_last(const struct layout_statement *s);
 /* Is there such a statement?  The store makes no other, and `pinfold cql check` tries all. */

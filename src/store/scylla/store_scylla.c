@@ -695,8 +695,8 @@ static bool scylla_swap(struct store_backend *b, enum table table, const void *e
 	return answered(ok, err);
 }
 
-static bool drop_places(struct store_scylla *s, enum table table, struct cql_rows *places,
-			struct arena *mem, struct err *err)
+static bool drop_places(struct store_scylla *s, enum table table, const void *key,
+			struct cql_rows *places, struct arena *mem, struct err *err)
 {
 	const struct layout_statement what = { .verb = LAYOUT_DROP, .table = table };
 	struct cql_call *calls = arena_new_array(mem, struct cql_call, places->n);
@@ -708,10 +708,13 @@ static bool drop_places(struct store_scylla *s, enum table table, struct cql_row
 		VALUES v = { 0 };
 
 		cql_put_bytes(&v.bytes, place);
-		calls[n] = (struct cql_call){ .values = arena_copy(mem, buf_slice(&v.bytes)),
-					      .n_values = 1,
-					      .idempotent = true,
-					      .timestamp_us = date(s) };
+		for (unsigned i = 0; i < layout_drop_columns(table); i++)
+			values_add_column(&v, &table_schema(table)->columns[i], key);
+		calls[n] =
+			(struct cql_call){ .values = arena_copy(mem, buf_slice(&v.bytes)),
+					   .n_values = (uint16_t)(1 + layout_drop_columns(table)),
+					   .idempotent = true,
+					   .timestamp_us = date(s) };
 		if (!statement_of(&s->statements, &what, &calls[n].statement, err))
 			return false;
 	}
@@ -719,8 +722,8 @@ static bool drop_places(struct store_scylla *s, enum table table, struct cql_row
 }
 
 /* The places from the token `from` to before `to`. */
-static bool drop_range(struct store_scylla *s, enum table table, int64_t from, int64_t to,
-		       struct err *err)
+static bool drop_range(struct store_scylla *s, enum table table, const void *key, int64_t from,
+		       int64_t to, struct err *err)
 {
 	const struct layout_statement what = { .verb = LAYOUT_PLACES, .table = table };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -735,7 +738,7 @@ static bool drop_range(struct store_scylla *s, enum table table, int64_t from, i
 					 .paging_state = rows.paging_state };
 
 		if (!statement_run(&s->statements, &what, &range, call, mem, &rows, err) ||
-		    !drop_places(s, table, &rows, mem, err))
+		    !drop_places(s, table, key, &rows, mem, err))
 			return false;
 	} while (rows.paging_state.ptr);
 	return true;
@@ -750,6 +753,8 @@ static bool scylla_drop(struct store_backend *b, enum table table, const void *f
 	unsigned count = layout_striping(table) == STRIPED_BY_SHARD ? SHARDS : 1;
 
 	assert(layout_is_fixed(table, end, n - 1)); /* or a place would not go as a whole */
+	assert(layout_drop_columns(table) ==
+	       layout_hashed_columns(table)); /* or other keys would go too */
 	assert(layout_striping(table) != STRIPED_BY_OWNER);
 	if (table == TABLE_EVENT_LOG) {
 		const struct event_row *key = first;
@@ -761,7 +766,7 @@ static bool scylla_drop(struct store_backend *b, enum table table, const void *f
 	for (unsigned i = 0; from < to && i < count; i++) {
 		uint8_t stripe = (uint8_t)(i * (STRIPES_MAX / count));
 
-		if (!drop_range(s, table, layout_in_stripe(table, from, stripe),
+		if (!drop_range(s, table, first, layout_in_stripe(table, from, stripe),
 				layout_in_stripe(table, to, stripe), err))
 			return answered(false, err);
 	}

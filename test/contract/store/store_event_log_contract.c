@@ -187,6 +187,25 @@ static void an_invalid_record_fails_the_whole_append(void **state)
 	assert_int_equal(rows_in(fx, TABLE_EVENT_LOG), 0);
 }
 
+/* On the cluster store, a shard of each of these two streams has the same partitions. */
+static void retention_spares_a_stream_with_the_same_hash(void **state)
+{
+	const struct slice trimmed = SLICE_LIT("removed/customer-000053"),
+			   other = SLICE_LIT("usage/customer-056860");
+	struct fixture *fx = *state;
+	struct err err;
+
+	for (uint8_t shard = 0; shard < 4; shard++) {
+		append(fx, event(trimmed, shard, HOUR0, 1));
+		append(fx, event(other, shard, HOUR0, 2));
+	}
+	MUST(store_trim_events(fx->store, trimmed, HOUR0 + US_PER_DAY, &err));
+	for (uint8_t shard = 0; shard < 4; shard++) {
+		assert_int_equal(count(fx, trimmed, shard), 0);
+		assert_int_equal(count(fx, other, shard), 1);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int main(int argc, char **argv)
@@ -197,6 +216,7 @@ int main(int argc, char **argv)
 		TEST(records_of_a_clock_that_was_ahead_move_to_the_present),
 		TEST(amounts_keep_all_128_bits_across_a_restart),
 		TEST(retention_drops_whole_hours_of_one_stream),
+		TEST(retention_spares_a_stream_with_the_same_hash),
 		TEST(the_audit_log_reads_and_trims_as_one_stream),
 		TEST(an_invalid_record_fails_the_whole_append),
 	};
