@@ -198,7 +198,8 @@ static void count_record(struct hours *hours, int64_t at_us)
 	hours->at[hours->n - 1].records++;
 }
 
-static bool count_hours(struct store *store, struct slice stream, uint8_t shard,
+/* An hour is counted only up to `most` records, which is all that the trim needs to know. */
+static bool count_hours(struct store *store, struct slice stream, uint8_t shard, size_t most,
 			struct hours *hours, struct err *err)
 {
 	struct event_query query = {
@@ -206,7 +207,7 @@ static bool count_hours(struct store *store, struct slice stream, uint8_t shard,
 	};
 	struct event_row last;
 
-	for (size_t n = PAGE; n == PAGE; query.after = &last) {
+	for (size_t n = PAGE; n == PAGE;) {
 		CLEANUP(arena_free) struct arena *mem = arena_new();
 		const struct event_row **rows;
 
@@ -217,6 +218,11 @@ static bool count_hours(struct store *store, struct slice stream, uint8_t shard,
 			last = key_of(stream, shard,
 				      (struct removal_ref){ .at_us = rows[i]->at,
 							    .id = rows[i]->id });
+		}
+		query.after = &last;
+		if (n > 0 && hours->at[hours->n - 1].records >= most) {
+			query.after = NULL;
+			query.from_us = hours->at[hours->n - 1].from_us + US_PER_H;
 		}
 	}
 	return true;
@@ -244,7 +250,7 @@ bool removals_trim(struct store *store, struct slice owner, int64_t before_us, s
 		struct hours hours = { .mem = mem };
 		int64_t keep_us;
 
-		if (!count_hours(store, stream, shard, &hours, err))
+		if (!count_hours(store, stream, shard, most / REMOVAL_SHARDS, &hours, err))
 			return false;
 		keep_us = first_kept(&hours, before_us, most / REMOVAL_SHARDS);
 		if (hours.n > 0 && hours.at[0].from_us + US_PER_H <= keep_us &&
