@@ -331,7 +331,7 @@ static void measure_all(const struct capacity_load *l, double audit_stripes, str
 		  { { &audit_record, audited } },
 		  { { weeks, 1 / weeks }, { AUDIT_CHAINS, 1.0 / AUDIT_CHAINS }, of_week, minutes },
 		  0,
-		  "use more database nodes or, with more than 128, several keyspaces",
+		  "add database nodes; beyond 128 nodes, use several keyspaces",
 		  .stripes = audit_stripes,
 		  .most_stripes = audit_stripes,
 		  .name = "event_log/audit",
