@@ -149,6 +149,10 @@ static void old_records_and_those_beyond_the_bound_go(void **state)
 	assert_int_equal(count(f, &all, 1000), 400);
 	assert_true(removals_trim(f->store, ada, T0, 8, &f->err));
 	assert_int_equal(count(f, &all, 1000), 200); /* an hour stays whole */
+	for (unsigned n = 1000; n < 4200; n++)       /* an hour of several pages, and a later one */
+		add(f, "ada", n, T0 + (n < 4000 ? 6 : 7) * US_PER_H);
+	assert_true(removals_trim(f->store, ada, T0, 8, &f->err));
+	assert_int_equal(count(f, &all, 1000), 200);
 	assert_true(removals_drop(f->store, ada, &found, &f->err) && found);
 	assert_true(removals_drop(f->store, ada, &found, &f->err) && !found);
 }

@@ -38,7 +38,8 @@ static void set_up(struct scene *s, enum offsite_files files, struct arena *mem)
 				       .owner = s->create.owner,
 				       .mode = PIN_RECURSIVE,
 				       .state = OFFSITE_WRITTEN,
-				       .indexed = index_fingerprint(&(struct index_entry){ 0 }) };
+				       .indexed = index_fingerprint(
+					       &(struct index_entry){ .ended_at = 0 }) };
 	s->view = (struct offsite_view){ .record = { .files = files,
 						     .mode = PIN_RECURSIVE,
 						     .bytes = 7,
