@@ -93,7 +93,7 @@ class Documents:
         p, kubo = self.p.start(), self.fake("--id", history.REMOTE_PEER)
         stranger = history.start_worker(p, "stranger", p.owner_key("ops", "worker"), kubo)
         self.addCleanup(stranger.kill)
-        until(lambda: "peer unbind" in stranger.log.read_text(), "another key is refused")
+        until(lambda: "node unbind" in stranger.log.read_text(), "another key is refused")
         stranger.kill()
         self.addCleanup(history.start_worker(p, "worker", self.state["worker_key"], kubo).kill)
         until(lambda: p.ask("GET", f"/v1/peers/{history.REMOTE_PEER}").json["up"], "the old key is accepted")

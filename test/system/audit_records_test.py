@@ -418,7 +418,7 @@ class Routes(Audited):
                 call = make(self)
                 reply, [record] = self.send(name, dataclasses.replace(call, **call.refused or {"key": self.barred}))
                 owner = call.owner if call.refused_owner == "same" else call.refused_owner
-                outcome = {400: "invalid", 401: "unauthorized", 403: "forbidden"}[reply.status]
+                outcome = {400: "invalid", 401: "unauthorized", 403: "forbidden", 404: "not_found"}[reply.status]
                 self.assertEqual(
                     (record["decision"], record["outcome"], record.get("owner"), record.get("target", "")),
                     ("denied", outcome, owner, call.param),

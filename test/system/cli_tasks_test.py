@@ -77,7 +77,7 @@ class Tasks(servers.Story):
         [peer] = self.p.peers()
         self.assertIn(peer["id"], self.p.cli("node", "ls").stdout)
         for args in (["help", "node"], ["node", "--help"], ["help", "node", "drain"]):
-            self.assertIn("peer drain", self.p.cli(*args).stdout)
+            self.assertIn("node drain", self.p.cli(*args).stdout)
         self.p.cli("pin", "add", cid_of("on a node"), "--owner", "alias", "--wait")
         self.assertIn(cid_of("on a node"), self.p.cli("pin", "ls", "--owner", "alias", "--node", peer["id"]).stdout)
         added = self.p.cli("pin", "add", cid_of("tagged"), "--owner", "alias", "--node-tag=ssd", "--json")

@@ -485,7 +485,7 @@ class Pins(Case):
         self.fake.pins[0].update(missing_copies=1, left_out=[])
         self.assertIn("no other peer can take it\n", self.run_it("pin", "get", CID).stdout)
         self.fake.pins[0]["copies"] = []
-        self.assertIn("no peer can take it; see `pinfold peer ls`", self.run_it("pin", "get", CID).stdout)
+        self.assertIn("no peer can take it; see `pinfold node ls`", self.run_it("pin", "get", CID).stdout)
 
     def test_the_time_of_a_wait_is_for_all_pins_and_may_be_long(self):
         self.fake.becomes = "pinned"

@@ -248,7 +248,7 @@ class Undo(OffsiteStory):
         gateway = Gateway(lambda *_: ended.wait() and (504, {}))
         p = self.serve(origins_gateways=gateway.url)
         pin = self.removed_and_collected()
-        for _ in range(6):
+        for _ in range(30):
             p.pin(Block().text)
         until(lambda: len(gateway.requests) >= 3, "the owner's fetches wait")
         self.undo(pin)

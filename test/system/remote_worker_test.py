@@ -129,7 +129,7 @@ class FakeNodes(servers.Story):
         pin_now(p, cid_of(1))
         first.stop()
         second = self.worker("second", p.url, p.owner_key("ops", "worker"))
-        until(lambda: "peer unbind" in second.log.read_text(), "the second worker is refused")
+        until(lambda: "node unbind" in second.log.read_text(), "the second worker is refused")
         pin = p.pin(cid_of(2))
         stays(lambda: len(self.kubo.pins()) == 1, "it pins nothing", 2)
         p.cli("peer", "unbind", peer_id("a"))

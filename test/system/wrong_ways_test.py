@@ -404,7 +404,7 @@ class Orders(Case):
         p.cli("peer", "gc", "nobody", code=1)
         self.assertEqual(json.loads(p.cli("peer", "set", peer, "--zone", "z", "--json").stdout)["zone"], "z")
         self.assertIn("--zone", p.cli("peer", "set", peer, code=2).stderr)
-        self.assertIn("--replicas", p.cli("owner", "set", "alice", code=2).stderr)
+        self.assertIn("--copies", p.cli("owner", "set", "alice", code=2).stderr)
         made = json.loads(p.cli("key", "create", "--json", "--owner", "alice").stdout)
         self.assertEqual(p.ask("GET", "/v1/status", key=made["key"]).json["owner"], "alice")
 

@@ -570,7 +570,7 @@ class V1(unittest.TestCase):
         self.ask("GET", f"/v1/pins/{pin['id']}?wait=30s")
         refused = self.ask("DELETE", path)
         self.assert_problem(refused, 409, "conflict")
-        self.assertRegex(refused.json["detail"], r"^Node \d+ still has copies\. .*`pinfold peer rm --lost`")
+        self.assertRegex(refused.json["detail"], r"^Node \d+ still has copies\. .*`pinfold node rm --lost`")
         new = "12D3KooWSsFKYVZFV9zmrLUPPsmZ9KhfLe2mRnNJzKVAqPkjZf1B"
         reply = self.ask("POST", "/v1/peers", {"id": new, "zone": "c"})
         if reply.status == 201:
