@@ -17,6 +17,7 @@ static const struct {
 	{ "get", "pinfold get bafybei... --car" },
 	{ "ls", "pinfold ls site/images" },
 	{ "link", "pinfold link report.pdf --ttl 1h" },
+	{ "link", "pinfold link --upload --max-size 100MB --uses 5 --ttl 1d" },
 	{ "pin add", "pinfold pin add bafybei... --name site --copies 2 --wait" },
 	{ "pin add", "pinfold pin add - --ttl 30d < cids.txt" },
 	{ "pin ls", "pinfold pin ls --status failed" },

@@ -132,7 +132,7 @@ bool upload_files_fit(struct upload *u, uint64_t bytes)
 
 bool upload_fits(struct upload *u, uint64_t bytes)
 {
-	const uint64_t framing_max = (uint64_t)1 << 20; /* the names and boundaries of a form */
+	const uint64_t framing_max = (uint64_t)16 << 20; /* the names and boundaries of a form */
 
 	if (bytes > framing_max && !upload_files_fit(u, bytes - framing_max))
 		return false;

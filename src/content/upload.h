@@ -43,6 +43,7 @@ struct upload_options {
 	enum upload_kind kind;
 	bool several_roots; /* without `wrap`, each top-level entry gets a pin */
 	bool car, wrap;
+	bool is_from_page;  /* as in struct upload_body_options */
 	bool unwrap_single; /* with `wrap`: if there is only one top-level entry, it is the root */
 	uint64_t max_file_bytes; /* of all files together, unless `verbatim`; 0: no limit */
 	bool only_hash;          /* compute the CID, and store nothing */

@@ -299,6 +299,7 @@ bool upload_feed_open(struct upload *u, const struct build_options *build, struc
 	const struct upload_body_options body = { .content_type =
 							  slice_str(u->request.content_type),
 						  .names = o->names,
+						  .is_from_page = o->is_from_page,
 						  .car = o->car,
 						  .ctx = u,
 						  .root = take_car_root,

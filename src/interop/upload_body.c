@@ -85,6 +85,10 @@ static bool begin_part(void *ctx, const struct multipart_part *part, struct err 
 
 	if (!b->text_field && is_text_field(part))
 		b->text_field = arena_printf(b->mem, "%s", excerpt(part->field).text);
+	if (b->text_field && b->options.is_from_page)
+		return err_set(err, ERR_INVALID,
+			       "the form field \"%s\" is not a file; send only files",
+			       b->text_field);
 	if (++b->n_parts > 1 && b->text_field)
 		return err_set(err, ERR_INVALID,
 			       "the form field \"%s\" is not a file; pass options in the query "
@@ -148,7 +152,7 @@ bool upload_body_feed(struct upload_body *body, struct slice bytes, bool last, s
 	if (body->is_form ? !multipart_feed(&body->form, bytes, last, err)
 			  : !feed_raw(body, bytes, last, err))
 		return false;
-	if (last && body->n_parts == 0)
+	if (last && (body->options.is_from_page ? !body->has_sent : body->n_parts == 0))
 		return err_set(err, ERR_INVALID, "the upload contains no file");
 	if (last &&
 	    !body->has_sent) { /* by itself it is an empty file, as Kubo's clients send one */

@@ -21,7 +21,8 @@ enum upload_names {
 struct upload_body_options {
 	struct slice content_type; /* a multipart form, or else one CAR */
 	enum upload_names names;
-	bool car; /* each file is a CAR */
+	bool car;          /* each file is a CAR */
+	bool is_from_page; /* neither a text field nor an empty file input is content */
 
 	void *ctx;
 	/* For each root of a CAR, with the name of its file, and for each of its blocks. */

@@ -8,6 +8,7 @@ struct upload_link {
 	int64_t created_at, expires_at;
 	int64_t max_bytes; /* of the files of one upload */
 	int64_t uses, used;
+	int64_t wasted_bytes;
 	bool wrap;
 	struct slice pin; /* a PinPatch as JSON text */
 };

@@ -60,6 +60,19 @@ class Links(Application):
         self.p.ask("PUT", "/v1/policy", {}, headers=owner)
         self.assertEqual(post(self.p, link, a=b"1234567890").status, 201)
 
+    def test_an_empty_file_input_and_a_text_field_are_no_upload(self):
+        link = self.link()
+        text = b'--b\r\nContent-Disposition: form-data; name="file"\r\n\r\nundefined\r\n--b--\r\n'
+        self.assertIn("no file", post(self.p, link, **{"": b""}).json["detail"])
+        self.assertIn("only files", self.p.ask("POST", link, key="", raw=text, headers=FORM).json["detail"])
+        self.assertEqual(post(self.p, link, empty=b"").status, 201)
+
+    def test_failed_uploads_are_bounded(self):
+        link = self.link(max_size=8 * MIB)
+        for _ in range(7):
+            self.assertEqual(post(self.p, link, a=bytes(8 * MIB + 1)).status, 413)
+        self.assertIn("too many failed", post(self.p, link, a=b"1").json["detail"])
+
     def test_a_stalled_upload_holds_no_use_and_cannot_exceed_the_count(self):
         link = self.link()
         connection, rest = self.begin(link)

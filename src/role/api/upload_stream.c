@@ -15,7 +15,8 @@ struct stream {
 	struct upload *upload;
 	struct slot_wait wait;
 	struct transfer_watch watch;
-	struct buf *out; /* of the running chunk() */
+	struct buf *out;          /* of the running chunk() */
+	uint64_t unsettled_bytes; /* of the body; 0 once the outcome is known */
 };
 
 static bool take_entry(void *ctx, const struct upload_entry *entry)
@@ -61,11 +62,19 @@ static int64_t now_us(const struct stream *s)
 	return clock_mono_us(s->c->api->options.clock);
 }
 
+static void report_waste(struct stream *s)
+{
+	if (s->face.wasted && s->unsettled_bytes > 0)
+		s->face.wasted(s->face.ctx, s->unsettled_bytes);
+	s->unsettled_bytes = 0;
+}
+
 static void fail(struct stream *s, enum api_error error, const char *detail)
 {
 	const char *denied_cid = upload_status(s->upload)->denied_cid;
 
 	s->c->res->ends_early = true;
+	report_waste(s);
 	if (denied_cid)
 		call_audit_failure(s->c, slice_str(denied_cid), api_error_code(error));
 	call_audit_stream_end(s->c, api_error_code(error));
@@ -89,6 +98,7 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 	SPAN_REF_SCOPE(s->span);
 
 	s->out = out;
+	s->unsettled_bytes += bytes.len;
 	if (!slots_resume(s->wait.slots, &s->wait.slot, now_us(s))) {
 		fail(s, API_UNAVAILABLE,
 		     "the upload stalled while other uploads were waiting, and its slot went to "
@@ -104,6 +114,7 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 		fail(s, refusal.error, refusal.why);
 	} else if (status->state == UPLOAD_DONE) {
 		call_audit_stream_end(s->c, "ok"); /* only-hash has made no pin to record */
+		s->unsettled_bytes = 0;
 		s->face.done(s->face.ctx, status->roots, status->n_roots, out);
 	} else if (status->state != UPLOAD_RUNNING) {
 		fail(s, error_of(status), status->result.why);
@@ -124,6 +135,7 @@ static void release(struct stream *s)
 static void close_stream(void *arg)
 {
 	call_audit_stream_end(((struct stream *)arg)->c, "client_left");
+	report_waste(arg);
 	release(arg);
 }
 

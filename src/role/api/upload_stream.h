@@ -17,6 +17,8 @@ struct upload_face {
 	void (*failed)(void *ctx, enum api_error error, const char *detail, struct buf *out);
 	/* Before the body is read.  May be NULL. */
 	void (*started)(void *ctx);
+	/* Once, if the upload fails or its client leaves after that many bytes.  May be NULL. */
+	void (*wasted)(void *ctx, uint64_t bytes);
 };
 
 /* Replies with an error, waits for a slot, or starts to consume the body with status 200. */

@@ -45,6 +45,7 @@ bool upload_link_read(struct access *access, struct slice id, struct arena *mem,
 
 struct count_change {
 	int by;
+	int64_t wasted_bytes;
 	bool is_made;
 };
 
@@ -61,6 +62,7 @@ static enum doc_step change_count(void *ctx, struct doc_edit *edit)
 	    !fields_read(&context, upload_link_fields, edit->body, &link, &ignored))
 		return DOC_KEEP;
 	link.used += change->by;
+	link.wasted_bytes += change->wasted_bytes;
 	if (link.used < 0 || link.used > link.uses)
 		return DOC_KEEP;
 	fields_write(&context, upload_link_fields, &link, edit->body);
@@ -82,4 +84,10 @@ bool upload_link_return_use(struct access *access, struct slice id, struct err *
 {
 	return documents_edit(&access->docs, name_of(id), change_count,
 			      &(struct count_change){ .by = -1 }, err);
+}
+
+bool upload_link_add_waste(struct access *access, struct slice id, uint64_t bytes, struct err *err)
+{
+	return documents_edit(&access->docs, name_of(id), change_count,
+			      &(struct count_change){ .wasted_bytes = (int64_t)bytes }, err);
 }

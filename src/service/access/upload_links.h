@@ -34,3 +34,7 @@ bool upload_link_take_use(struct access *access, struct slice id, bool *taken,
 
 /* Gives back a use that was taken. */
 bool upload_link_return_use(struct access *access, struct slice id, struct err *err) MUST_CHECK;
+
+/* Counts the bytes of a failed upload. */
+bool upload_link_add_waste(struct access *access, struct slice id, uint64_t bytes,
+			   struct err *err) MUST_CHECK;

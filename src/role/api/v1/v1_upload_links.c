@@ -189,6 +189,15 @@ static void failed(void *ctx, enum api_error error, const char *detail, struct b
 	v1_upload_failed(u->c, error, detail, out);
 }
 
+static void wasted(void *ctx, uint64_t bytes)
+{
+	const struct link_upload *u = ctx;
+	struct err err;
+
+	if (!upload_link_add_waste(u->c->api->options.access, u->link_id, bytes, &err))
+		log_err(LOG_WARN, &err, "cannot count a failed upload of an upload link");
+}
+
 static bool refuse_link(struct call *c, const char *why)
 {
 	c->decision = (struct decision){ .verdict = VERDICT_DENIED, .why = why };
@@ -224,7 +233,7 @@ bool v1_upload_by_link(struct call *c, struct err *err)
 {
 	struct link_upload *u = arena_new_of(c->mem, struct link_upload);
 	const struct upload_face face = {
-		.ctx = u, .pin = store_pin, .done = done, .failed = failed
+		.ctx = u, .pin = store_pin, .done = done, .failed = failed, .wasted = wasted
 	};
 	struct upload_link link = { 0 };
 	struct upload_options options;
@@ -241,6 +250,7 @@ bool v1_upload_by_link(struct call *c, struct err *err)
 				   "when it was created");
 	options = (struct upload_options){ .wrap = true,
 					   .unwrap_single = !link.wrap,
+					   .is_from_page = true,
 					   .max_file_bytes = (uint64_t)link.max_bytes,
 					   .names = UPLOAD_NAMES_LITERAL,
 					   .profile = c->api->options.upload_profile };
