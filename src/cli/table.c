@@ -223,17 +223,30 @@ static bool cut_to(const struct table *t, unsigned width, bool gently, struct la
 
 enum importance { EMPTY, MINOR, NORMAL, MAJOR };
 
+/* n_columns if there is none. */
+static size_t name_column(const struct table *t)
+{
+	size_t i = 0;
+
+	while (i < t->n_columns && strcmp(t->head.cells[i], "NAME") != 0)
+		i++;
+	return i;
+}
+
+static bool has_id_and_name(const struct table *t)
+{
+	return strcmp(t->head.cells[0], "ID") == 0 && name_column(t) < t->n_columns &&
+	       t->filled[name_column(t)];
+}
+
 /* Commands take a pin's name for its id, so the ids can go if each row has a name of its own. */
 static bool names_identify_rows(const struct table *t)
 {
-	size_t name = 0;
+	const size_t name = name_column(t);
 
-	if (t->n_columns < 2 || strcmp(t->head.cells[0], "ID") != 0 ||
-	    strcmp(t->head.cells[1], "CID") != 0)
+	if (!has_id_and_name(t) || strcmp(t->head.cells[1], "CID") != 0 || !t->ends[1])
 		return false;
-	while (name < t->n_columns && strcmp(t->head.cells[name], "NAME") != 0)
-		name++;
-	if (name == t->n_columns || t->has_gaps[name] || t->widths[name] > NAME_UNCUT)
+	if (t->has_gaps[name] || t->widths[name] > NAME_UNCUT)
 		return false;
 	for (size_t i = 0; i < t->n_rows; i++)
 		for (size_t k = 0; k < i; k++)
@@ -254,6 +267,8 @@ static enum importance importance_of(const struct table *t, size_t column)
 
 	if (!t->filled[column])
 		return EMPTY;
+	if (strcmp(head, "CID") == 0 && !t->ends[column] && has_id_and_name(t))
+		return MINOR; /* its start alone would tell little */
 	for (size_t i = 0; i < ARRAY_LEN(minor); i++)
 		if (strcmp(head, minor[i]) == 0)
 			return MINOR;
@@ -265,8 +280,10 @@ static enum importance importance_of(const struct table *t, size_t column)
 
 static bool fits(const struct table *t, unsigned width, enum importance dropping, struct layout *l)
 {
-	return dropping == EMPTY ? full_width(t, l) <= width
-				 : cut_to(t, width, dropping == MINOR, l);
+	const bool wants_whole_cid = dropping == MINOR && !is_shown(l, 0);
+
+	return dropping == EMPTY || wants_whole_cid ? full_width(t, l) <= width
+						    : cut_to(t, width, dropping == MINOR, l);
 }
 
 /* Of equal columns the rightmost goes first.  The first column stays, unless it is an id that is not needed. */

@@ -2,6 +2,7 @@
 
 import json
 import ssl
+import subprocess
 
 import servers
 from developers import Application
@@ -40,6 +41,24 @@ class Names(Application):
         for ref, text in (("site", "2"), (first["id"], "1"), (first["id"], "1")):
             self.cli("pin", "restore", ref, "--replace")
             self.assertEqual((self.cli("cat", "site").stdout, len(self.own_pins())), (text, 1))
+
+    def test_restore_replaces_only_a_successor_and_keeps_its_own_expiry(self):
+        first = self.deploy("1")
+        for old, new in (("site", "v2"), ("v2", "v3")):
+            self.cli("add", self.write("f", new), "--replace", old, "--name", new, "--ttl", "9d", "--wait")
+        unrelated = self.cli("add", "-Q", self.write("f", "other"), "--name", "site").stdout.strip()
+        self.cli("pin", "restore", first["id"], "--replace")
+        self.assertEqual([(pin["cid"], pin.get("expires")) for pin in self.own_pins()],
+                         [(first["cid"], None), (unrelated, None)])
+
+    def test_two_first_deploys_leave_one_pin(self):
+        command = [servers.PROGRAM, "add", "-Q", "-", "--replace", "site", "--create"]
+        with subprocess.Popen(command, env=self.p.env(PINFOLD_KEY=self.key), stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, text=True) as slow:
+            slow.stdin.write("x" * 2**21)  # returns once the upload reads it
+            self.deploy("1")
+            cid = slow.communicate()[0].strip()
+        self.assertEqual((slow.returncode, [pin["cid"] for pin in self.own_pins()]), (0, [cid]))
 
     def test_a_plain_restore_says_that_both_are_pinned(self):
         _, new = [self.deploy(text) for text in "12"]

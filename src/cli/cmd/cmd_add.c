@@ -610,8 +610,13 @@ enum exit_code cmd_add(struct invocation *in)
 	a.query = shared_query(&a, options);
 	a.builds = ask_for_settings(&a);
 	code = upload_each(&a, together);
-	if (!a.replaced && code != EXIT_UNREACHABLE)
+	if (!a.replaced && json_array_size(made) == 1 && is_given(in, "create")) {
+		code = pin_replace_settle_race(&client, json_array_get(made, 0));
+		if (code)
+			return code;
+	} else if (!a.replaced && code != EXIT_UNREACHABLE) {
 		pin_replace_note_shared_name(&client, made);
+	}
 	if (is_new)
 		say_new_owner(&client, client.owner);
 	until_us = wait_end(in);

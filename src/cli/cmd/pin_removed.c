@@ -5,7 +5,6 @@
 #include "cli/ask.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_ref.h"
-#include "cli/cmd/pin_replace.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
@@ -208,9 +207,10 @@ static enum exit_code go_back(struct restore *r, const json_t *pin, const json_t
 	struct arena *mem = r->client.in->mem;
 	CLEANUP(json) json_t *made = NULL;
 	CLEANUP(json)
-	json_t *body = json_pack("{sO sO sO?}", "cid", json_object_get(kept, "cid"), "mode",
-				 json_object_get(kept, "mode"), "expires",
-				 json_object_get(pin, "expires"));
+	json_t *body =
+		json_pack("{sO sO sO?}", "cid", json_object_get(kept, "cid"), "mode",
+			  json_object_get(kept, "mode"), "expires",
+			  json_object_get(json_object_get(kept, "cause") ? kept : pin, "expires"));
 	enum exit_code code;
 
 	if (is_given(r->client.in, "dry-run")) {
@@ -296,62 +296,74 @@ static json_t *waiting_pin_named(struct client *client, const char *ref)
 	return waiting_pin(client, member(mem, json_array_get(pins, 0), "id", ""));
 }
 
-/* The live pins that stand in the place of a removed one: its replacement, or else those with its name. */
-static json_t *successors_of(struct client *client, const json_t *record)
+/* Follows the replacements of a removed pin.  *live stays NULL if the last of them has ended too. */
+static enum exit_code find_successor(struct client *client, const json_t *record, json_t **live)
 {
 	struct arena *mem = client->in->mem;
 	const char *id = member(mem, record, "replaced_by", NULL);
-	json_t *next = id ? client_try_get(client, arena_printf(mem, "/v1/pins/%s", id)) : NULL;
+	enum exit_code code = EXIT_DONE;
 
-	return next ? json_pack("[o]", next) : pin_replace_namesakes(client, record);
+	while (id && !code) {
+		CLEANUP(json) json_t *next = NULL;
+
+		*live = client_try_get(client, arena_printf(mem, "/v1/pins/%s", id));
+		if (*live)
+			break;
+		code = each_removed(client, ref_query(client, id), keep_last, &next);
+		id = member(mem, next, "replaced_by", member(mem, next, "restored_as", NULL));
+	}
+	return code;
 }
 
 static enum exit_code replace_successor(struct restore *r, const json_t *record,
-					const json_t *successors)
+					const json_t *successor)
 {
 	struct arena *mem = r->client.in->mem;
-	const json_t *successor = json_array_get(successors, 0);
-	const char *restored = member(mem, record, "restored_as", NULL), *id;
+	const char *restored = member(mem, record, "restored_as", NULL);
+	const char *id = member(mem, successor, "id", "");
 	CLEANUP(json) json_t *live = NULL;
-	enum exit_code code =
-		pin_ref_only_one(&r->client, member(mem, record, "name", ""), successors, &id);
+	enum exit_code code;
 
-	if (code)
-		return code;
 	if (json_equal(json_object_get(successor, "cid"), json_object_get(record, "cid"))) {
 		r->existed++;
 		return EXIT_DONE;
 	}
 	if (restored)
 		live = client_try_get(&r->client, arena_printf(mem, "/v1/pins/%s", restored));
-	if (!live)
-		return go_back(r, successor, record);
-	(void)fprintf(stderr,
-		      "pinfold: The old version is pinned again already, as %s. Remove its "
-		      "successor with `pinfold pin rm %s`.\n",
-		      restored, id);
-	return EXIT_FAILED;
+	if (live) {
+		(void)fprintf(stderr,
+			      "pinfold: The old version is pinned again already, as %s. Remove its "
+			      "successor with `pinfold pin rm %s`.\n",
+			      restored, id);
+		return EXIT_FAILED;
+	}
+	code = go_back(r, successor, record);
+	if (!code && !is_given(r->client.in, "dry-run"))
+		(void)fprintf(stderr, "Replaced pin %s.\n", id);
+	return code;
 }
 
 static enum exit_code restore_record(struct restore *r, json_t *record)
 {
 	CLEANUP(json) json_t *records = json_pack("[O]", record);
-	CLEANUP(json)
-	json_t *successors =
-		is(record, "cause", "follow") ? NULL : successors_of(&r->client, record);
-	const char *id = member(r->client.in->mem, json_array_get(successors, 0), "id", NULL);
+	CLEANUP(json) json_t *successor = NULL;
 	const size_t made_before = json_array_size(r->made);
-	enum exit_code code;
+	enum exit_code code = find_successor(&r->client, record, &successor);
 
-	if (id && is_given(r->client.in, "replace"))
-		return replace_successor(r, record, successors);
+	if (code)
+		return code;
+	if (successor && is_given(r->client.in, "replace"))
+		return replace_successor(r, record, successor);
 	code = restore_records(r, records);
-	if (id && json_array_size(r->made) > made_before)
+	progress_clear(&r->progress);
+	if (is_given(r->client.in, "replace"))
+		(void)fputs("note: The pin has no successor, so nothing was replaced.\n", stderr);
+	else if (successor && json_array_size(r->made) > made_before)
 		(void)fprintf(stderr,
 			      "note: Both versions are pinned now, and a name that they share is "
-			      "ambiguous. Remove the other one with `pinfold pin rm %s`. `pinfold "
-			      "pin restore --replace` does both in one step.\n",
-			      id);
+			      "ambiguous. Remove the newer one with `pinfold pin rm %s`. Next "
+			      "time, add --replace to do both in one step.\n",
+			      member(r->client.in->mem, successor, "id", ""));
 	return code;
 }
 

@@ -33,7 +33,8 @@ enum exit_code pin_replace_find(struct client *client, const char *what, const c
 	return EXIT_FAILED;
 }
 
-json_t *pin_replace_namesakes(struct client *client, const json_t *pin)
+/* A new array of other pins with the same name.  It searches one page, and ignores a failure. */
+static json_t *namesakes(struct client *client, const json_t *pin)
 {
 	struct arena *mem = client->in->mem;
 	const char *name = member(mem, pin, "name", "");
@@ -42,7 +43,7 @@ json_t *pin_replace_namesakes(struct client *client, const json_t *pin)
 	size_t i;
 
 	if (*name)
-		page = client_try_get(client, arena_printf(mem, "/v1/pins?limit=3&name=%s",
+		page = client_try_get(client, arena_printf(mem, "/v1/pins?limit=10&name=%s",
 							   client_escape(client, name)));
 	json_array_foreach(json_object_get(page, "pins"), i, other)
 	{
@@ -58,17 +59,48 @@ void pin_replace_note_shared_name(struct client *client, const json_t *pins)
 
 	for (size_t i = 0; i < json_array_size(pins) && i < NAMES_CHECKED; i++) {
 		CLEANUP(json)
-		json_t *others = pin_replace_namesakes(client, json_array_get(pins, i));
+		json_t *others = namesakes(client, json_array_get(pins, i));
 		const json_t *other = json_array_get(others, 0);
 
 		if (!other)
 			continue;
-		(void)fprintf(
-			stderr,
-			"note: The name \"%s\" is also in use by pin %s, so commands need an id to "
-			"tell them apart. To upload a new version of a pin, use --replace.\n",
-			text_cleaned(member(mem, other, "name", ""), mem),
-			member(mem, other, "id", "?"));
+		(void)fprintf(stderr,
+			      "note: The name \"%s\" was in use already, so refer to the new pin "
+			      "by its id, %s. To upload a new version of a pin, use --replace.\n",
+			      text_cleaned(member(mem, other, "name", ""), mem),
+			      member(mem, json_array_get(pins, i), "id", "?"));
 		return;
 	}
+}
+
+/* The other caller may remove the same pin. */
+static enum exit_code remove_loser(struct client *client, const char *id)
+{
+	const char *path = arena_printf(client->in->mem, "/v1/pins/%s", id);
+	const enum exit_code code = client_call(client, "DELETE", path, NULL, NULL);
+	CLEANUP(json) json_t *left = code == EXIT_FAILED ? client_try_get(client, path) : NULL;
+
+	return code == EXIT_FAILED && !left ? EXIT_DONE : code;
+}
+
+enum exit_code pin_replace_settle_race(struct client *client, const json_t *pin)
+{
+	CLEANUP(json) json_t *others = namesakes(client, pin);
+	const char *own = member(client->in->mem, pin, "id", "");
+	enum exit_code code = EXIT_DONE;
+
+	for (size_t i = 0; !code && i < json_array_size(others); i++) {
+		const char *other = member(client->in->mem, json_array_get(others, i), "id", "");
+
+		if (strcmp(other, own) > 0) {
+			(void)remove_loser(client, own);
+			(void)fprintf(stderr, "pinfold: The pin was replaced meanwhile by %s.\n",
+				      other);
+			return EXIT_FAILED;
+		}
+		(void)fprintf(stderr, "note: Replacing pin %s, which got this name meanwhile.\n",
+			      other);
+		code = remove_loser(client, other);
+	}
+	return code;
 }
