@@ -18,8 +18,7 @@ export const firstSteps = (needsNode) => h('div', { class: 'empty' }, h('strong'
   can('pins:write') && !needsNode && h('p', {}, button('Upload files', addPins, { icon: 'plus', class: 'primary' })),
   can('pins:write') && h('ol', { class: 'steps' },
     needsNode && h('li', {}, h('a', { href: '#/nodes' }, 'Add a Kubo node'), ' to hold the copies.'),
-    h('li', {}, 'Drop a file or a folder on the ', h('a', { href: '#/pins' }, 'list of pins'),
-      ', or choose Add pins there and paste a CID.'),
+    h('li', {}, 'Upload a file or a folder, or paste a CID.'),
     can('keys:write') ? h('li', {}, h('a', { href: '#/access/keys' }, 'Create a key'), ' to pin from Kubo or a script.')
       : h('li', {}, 'Or pin from Kubo: ', h('code', {}, `ipfs pin remote service add pinfold ${location.origin} YOUR_KEY`))));
 

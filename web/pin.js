@@ -28,7 +28,7 @@ function copyProgress(copy, pin) {
   }
   if (copy.queue_position) return `Position ${copy.queue_position}${copy.queue_at_least ? ' or later' : ''} in the queue`;
   if (copy.next_retry) return ['Next attempt ', Date.parse(copy.next_retry) > Date.now() + 5000 ? when(copy.next_retry) : 'is due'];
-  if (copy.state === 'pinned') return ['Confirmed ', when(copy.confirmed ?? copy.observed)];
+  if (copy.state === 'pinned') return ['Confirmed ', when(copy.confirmed ?? copy.observed, '')];
   return '–';
 }
 

@@ -63,7 +63,7 @@ async function picture(data) {
 /** A download link lets the browser fetch only the ranges that it plays. @param {Pin} pin @param {string} path */
 async function video(pin, path) {
   const link = await callPin('POST', pin, '/links', { body: { path, ttl: '1h' } });
-  const player = h('video', { class: 'preview', controls: true, preload: 'metadata', src: link.path, 'aria-label': 'Video' });
+  const player = h('video', { class: 'preview', controls: true, preload: 'metadata', src: link.path, 'aria-label': 'Video' }, 'Video');
   player.onerror = () => player.replaceWith(empty('No preview', 'The video cannot be played. Reload the page, or download the file.'));
   return player;
 }

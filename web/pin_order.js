@@ -14,9 +14,10 @@ const ORDERS = {
   Expires: (a, b) => end(a) - end(b),
 };
 
+let [column, direction] = ['Created', -1];
+
 /** @param {() => void} onChange */
 export function pinOrder(onChange) {
-  let [column, direction] = ['Created', -1];
   return {
     /** @param {Pin[]} pins */
     sorted: (pins) => [...pins].sort((a, b) => direction * ORDERS[column](a, b)),
