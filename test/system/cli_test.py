@@ -193,9 +193,9 @@ class Usage(Case):
     def test_completion_scripts_are_sound(self):
         script = self.run_it("completion", "bash").stdout
         check = script + '\nCOMP_WORDS=(pinfold pin ""); COMP_CWORD=2; _pinfold; echo "${COMPREPLY[@]}"'
-        check += '\nCOMP_WORDS=(pinfold pin add --repl); COMP_CWORD=3; _pinfold; echo "${COMPREPLY[@]}"'
+        check += '\nCOMP_WORDS=(pinfold pin add --cop); COMP_CWORD=3; _pinfold; echo "${COMPREPLY[@]}"'
         out = subprocess.run(["bash"], input=check, capture_output=True, text=True, check=True).stdout
-        self.assertEqual(out.splitlines(), ["add ls get wait update retry verify replicate rm restore", "--replicas"])
+        self.assertEqual(out.splitlines(), ["add ls get wait update retry verify refs replicate rm restore", "--copies"])
         for words, index, want in (("pin ls --status p", 4, "pinning pinned"), ("key create --scope ''", 4, "read write admin metrics worker none"),
                                    ("up --log-level w", 3, "warn"), ("doc ''", 2, "man metrics config"), ("completion z", 2, "zsh")):
             check = script + f'\nCOMP_WORDS=(pinfold {words}); COMP_CWORD={index}; _pinfold; echo "${{COMPREPLY[@]}}"'
@@ -229,7 +229,7 @@ class Usage(Case):
                                  env={**self.env, "ZDOTDIR": self.home.name, "TERM": "dumb"}, start_new_session=True)
         os.close(slave)
         # Ctrl-A: to the start of the line.
-        os.write(master, b"source ./script\npinfold pin upd\t --repl\t\x01echo >done \nexit\n")
+        os.write(master, b"source ./script\npinfold pin upd\t --cop\t\x01echo >done \nexit\n")
         try:
             while os.read(master, 65536):
                 pass
@@ -237,7 +237,7 @@ class Usage(Case):
             pass
         os.close(master)
         child.wait(60)
-        self.assertEqual(pathlib.Path(self.home.name, "done").read_text().split(), ["pinfold", "pin", "update", "--replicas"])
+        self.assertEqual(pathlib.Path(self.home.name, "done").read_text().split(), ["pinfold", "pin", "update", "--copies"])
 
     def test_help_breaks_between_words_and_tells_values_and_defaults(self):
         for args in (["help"], ["help", "--all"], ["up", "--help"], ["help", "up"], ["pin", "add", "-h"],
