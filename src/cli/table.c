@@ -248,6 +248,9 @@ static bool names_identify_rows(const struct table *t)
 		return false;
 	if (t->has_gaps[name] || t->widths[name] > NAME_UNCUT)
 		return false;
+	for (size_t i = 0; i < t->n_rows; i++) /* such a name may not be shown as it is */
+		if (strpbrk(t->rows[i].cells[name], "?\\"))
+			return false;
 	for (size_t i = 0; i < t->n_rows; i++)
 		for (size_t k = 0; k < i; k++)
 			if (strcmp(t->rows[i].cells[name], t->rows[k].cells[name]) == 0)

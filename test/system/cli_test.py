@@ -478,7 +478,7 @@ class Pins(Case):
         self.assertEqual(lines[:4], [f"{ids[0]} queued, 0 of 1 copy", f"{ids[1]} queued, 0 of 1 copy",
                                      f"{ids[0]} pinning, 0 of 1 copy", f"{ids[0]} pinned, 0 of 1 copy"])
         self.fake.pins[0].update(missing_copies=1, left_out=[])
-        self.assertIn("; no node for 1: see pinfold pin get\n", self.on_terminal("pin", "wait", ids[1]))
+        self.assertIn("; no node for 1: see `pinfold pin get`\n", self.on_terminal("pin", "wait", ids[1], columns=100))
 
     def test_a_pin_without_copies_and_peers_points_to_the_peers(self):
         self.run_it("pin", "add", CID)
@@ -1003,7 +1003,7 @@ class State(Case):
         pin = next(p for p in map(json.loads, self.exported()) if p["cid"] == self.pin(1)["cid"])
         self.assertEqual((pin["replication_factor_min"], pin["replication_factor_max"], pin["allocations"]), (-1, -1, self.PEERS))
         for args, said in ((["--replicas", "0"], "a range such as 2-3"), (["--replicas", "4294967298"], "a number up to 100"),
-                           (["--replicas", "2-4294967298"], "a number up to 100"), (["--replicas", "99-101"], "a number up to 100"), (["--peer", "foo"], "--peer: ")):
+                           (["--replicas", "2-4294967298"], "a number up to 100"), (["--replicas", "99-101"], "a number up to 100"), (["--peer", "foo"], "--node: ")):
             self.assertIn(said, self.state("import", *args, code=2).stderr)
 
     def test_nothing_that_is_there_is_written_over_and_no_part_is_left(self):

@@ -39,7 +39,7 @@ static const char *waiting_line(struct arena *mem, const json_t *pin)
 			    wanted, strcmp(wanted, "1") == 0 ? "copy" : "copies",
 			    !strcmp(missing, "0")
 				    ? ""
-				    : arena_printf(mem, "; no node for %s: see pinfold pin get",
+				    : arena_printf(mem, "; no node for %s: see `pinfold pin get`",
 						   missing),
 			    unfinished_lines(pin, mem));
 }
@@ -86,8 +86,9 @@ static enum exit_code wait_for(struct client *client, const char *id, int64_t un
 	if (strcmp(status, "failed") != 0)
 		fprintf(stderr, "pinfold: %s is still %s\n", id, status);
 	else
-		fprintf(stderr, "pinfold: %s failed and will be retried; see pinfold pin get %s\n",
-			id, id);
+		fprintf(stderr,
+			"pinfold: %s failed and will be retried; see `pinfold pin get %s`\n", id,
+			id);
 	return EXIT_FAILED;
 }
 
