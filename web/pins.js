@@ -111,7 +111,7 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
     selection.setPage(pins, !isWhole);
     if (pins.length === 0) return kept || noPins(filter, cursors.length === 1, signal);
     const table = pinTable(pins, await gateway(), can('pins:write') && selection, () => view.refresh());
-    if (isWhole) order.offerIn(table);
+    if (isWhole && pins.length > 1) order.offerIn(table);
     return [table, kept];
   }, {
     cursors,
@@ -206,6 +206,6 @@ export function pinsPage({ query, signal }) {
   applyFilters(last?.address === location.hash ? last.cursors : undefined);
   const header = pageHeader('Pins', undefined, can('pins:write') && button('Add pins', addPins, { icon: 'plus', class: 'primary' }));
   header.firstChild?.appendChild(totals.element);
-  return [header, isTenant() && panel(signal, () => tenantNotices(signal), 60000).element,
-    h('div', { class: 'card stack' }, filters, list)];
+  const notices = isTenant() && panel(signal, () => tenantNotices(signal), 60000).element;
+  return [header, h('div', { class: 'card stack' }, notices, filters, list)];
 }

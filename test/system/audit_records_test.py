@@ -49,6 +49,7 @@ class Call:
     headers: dict = dataclasses.field(default_factory=dict)
     refused: dict | None = None  # changes to the call that make it fail without a caller
     pin_target: str = ""  # a part of the target of a second record, about a pin that the call changes too
+    refused_target: str = ""  # instead of a parameter that is a secret
 
 
 def route(name, make=None):
@@ -199,7 +200,7 @@ route("POST /v1/upload-links", lambda t: Call("upload link "))
 def upload_by_link(t):
     token = t.acme.ask("POST", "/v1/upload-links").json["path"].rsplit("/", 1)[1]
     return Call("Qm", token, raw=form(os.urandom(8)), headers=FORM, key="", refused={"param": "x"},
-                refused_owner=SERVICE)
+                refused_owner=SERVICE, refused_target="upload link")
 
 
 @route("POST /v1/auth/redeem")
@@ -421,7 +422,7 @@ class Routes(Audited):
                 outcome = {400: "invalid", 401: "unauthorized", 403: "forbidden", 404: "not_found"}[reply.status]
                 self.assertEqual(
                     (record["decision"], record["outcome"], record.get("owner"), record.get("target", "")),
-                    ("denied", outcome, owner, call.param),
+                    ("denied", outcome, owner, call.refused_target or call.param),
                 )
 
                 reply, records = self.send(name, call)

@@ -298,7 +298,7 @@ class SignIn(ConsoleStory):
         self.see("replaces your current sign-in")
         self.assertEqual(self.errors, [])
         self.page.get_by_role("button", name="Continue").click()
-        self.see("Pins by status")
+        self.see("Owner stranger")
         self.page = first
         self.see("Owner stranger")
         expect(first.get_by_role("alert")).to_have_count(0)
@@ -416,6 +416,7 @@ class SignIn(ConsoleStory):
     def test_an_outage_and_a_revoked_session_are_reported(self):
         key = self.p.ask("POST", "/v1/keys", {"scope": "read"}).json
         self.sign_in(key["key"])
+        self.follow("Overview")
         self.see("Traffic this month")
         self.p.stop()
         self.see("The server cannot be reached")

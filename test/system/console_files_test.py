@@ -86,7 +86,7 @@ class Files(ConsoleStory):
         self.p.ask("GET", f"/v1/pins/{pin['id']}/content", key=self.key)
         until(lambda: self.p.ask("GET", "/v1/usage/traffic", key=self.key).json["total"], "the download is counted")
         draft = self.p.ask("GET", "/v1/invoices/preview", key=self.key).json
-        self.enter()
+        self.enter("Show it")  # the list of pins says that something needs attention
         for text in ("Quota: 1 MiB", "Traffic this month2 KiB", "Cap: 1 GiB", f"Next invoice{draft['total']} USD"):
             self.see(text)
         self.see("suspended", self.card("Needs attention"))

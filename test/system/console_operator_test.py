@@ -79,6 +79,7 @@ class Operator(ConsoleStory):
         self.page = self.browser.new_page()
         self.addCleanup(self.page.close)
         self.sign_in(self.p.owner_key("acme"))
+        self.follow("Overview")
         self.needs_attention("1 pin is lost", "only on fra")
         expect(self.page.get_by_text("Capacity")).to_have_count(0)
         self.page = operator

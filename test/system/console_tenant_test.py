@@ -388,8 +388,8 @@ class Tenant(ConsoleStory):
         self.see(blank["id"])
 
     def test_events_have_names_and_the_audit_log_starts_with_the_newest(self) -> None:
-        self.enter()
-        self.see("Drop a file or a folder", self.card("Pins by status"))
+        self.enter("Overview")
+        self.see("Upload a file or a folder", self.card("Pins by status"))
         self.check("empty-overview")
         pin = self.pinned(b"announced", name="holiday photos")
         self.see("holiday photos", self.card("Recent events"))
