@@ -396,7 +396,7 @@ class Routes(Audited):
 
     def send(self, name, call):
         *listener, method, pattern = name.split()
-        headers = {"Pinfold-Owner": "acme"} if name != "POST /v1/keys" else {}
+        headers = {"Pinfold-Owner": "acme"} if name not in ("POST /v1/keys", "POST /v1/uploads/{token}") else {}
         headers |= {"Content-Type": "application/json"} if call.body is not None else {}
         headers |= {"Authorization": f"Bearer {call.key or self.p.key}"} if call.key != "" else {}
         path = re.sub("{.*}", call.param, pattern) + "?" + call.query
