@@ -781,7 +781,7 @@ class Audiences(Installation):
         until(lambda: "nodes_down" in items(p), "the node is down")
         told = p.cli("status").stdout
         self.assertIn(self.nodes[1].url, told)
-        p.cli(*re.search(r"`pinfold (peer rm \d+ --lost)`", told)[1].split())
+        p.cli(*re.search(r"`pinfold (node rm \d+ --lost)`", told)[1].split())
         self.assertEqual([peer["id"] for peer in p.peers() if peer["wish"] == "active"], [peer_id("node 0")])
         p.cli("peer", "rm", self.nodes[0].url, "--lost", "--dry-run")  # the manual names a node by its URL
 

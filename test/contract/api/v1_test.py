@@ -550,7 +550,9 @@ class V1(unittest.TestCase):
                 scope = item[method]["x-scope"]
                 for have, key in keys.items():
                     status = self.probe.ask(method.upper(), path, key=key).status
-                    if scope in allows[have]:
+                    if path == "/v1/uploads/{token}":  # no key stands in for the link
+                        self.assertEqual(status, 404, have)
+                    elif scope in allows[have]:
                         self.assertNotIn(status, (401, 403), (method, path, have))
                     else:
                         self.assertEqual(status, 401 if have == "none" else 403, (method, path, have))
