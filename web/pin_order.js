@@ -14,13 +14,13 @@ const ORDERS = {
   Expires: (a, b) => end(a) - end(b),
 };
 
-let [column, direction] = ['Created', -1];
+let [column, direction] = ['', 1]; // the server's order, until a heading is chosen
 
 /** @param {() => void} onChange */
 export function pinOrder(onChange) {
   return {
     /** @param {Pin[]} pins */
-    sorted: (pins) => [...pins].sort((a, b) => direction * ORDERS[column](a, b)),
+    sorted: (pins) => (column ? [...pins].sort((a, b) => direction * ORDERS[column](a, b)) : pins),
 
     /** Turns the headings of a table into buttons. @param {HTMLElement} table */
     offerIn(table) {
