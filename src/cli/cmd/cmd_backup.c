@@ -1,28 +1,22 @@
-/* `pinfold store backup` and `pinfold store restore`. */
+/* `pinfold store backup`. */
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
-#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
-#include <sys/file.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "backup/receiver.h"
 #include "backup/sender.h"
-#include "base/counted.h"
 #include "base/dir.h"
-#include "cli/cmd/cmd_recovery.h"
+#include "cli/backup_files.h"
+#include "cli/client.h"
 #include "cli/commands.h"
 #include "cli/copy_dir.h"
-#include "cli/deny_carry.h"
 #include "cli/offline.h"
-#include "cli/offsite_source.h"
 #include "cli/progress.h"
 #include "server/runtime/server_file.h"
-#include "service/recovery.h"
 
 #define STALL_S     300 /* a server may need long for its checkpoint */
 #define REFUSAL_MAX 65536
@@ -62,48 +56,13 @@ static bool take_bytes(struct transfer *t, struct slice bytes, struct err *err)
 		err_set(err, ERR_INVALID, "cannot write to stdout: %s", strerror(errno)));
 }
 
-/* Opens it and reads all of it. */
-static bool read_whole(const char *dir, struct err *err)
-{
-	CLEANUP(offline_close) struct offline o = { 0 };
-	struct store_check found;
-	char first[240];
-
-	return offline_open(dir, OFFLINE_READ, &o, err) &&
-	       store_check(o.store, false, NULL, NULL, &found, first, err);
-}
-
-static bool check_backup(const char *dir, struct err *err)
-{
-	return read_whole(dir, err) ||
-	       err_wrap(err,
-			err->code == ERR_CORRUPT ? "the backup %s is damaged; use another one"
-						 : "backup %s",
-			dir);
-}
-
 /* Its checksums have matched, so any damage is that of the store itself. */
 static bool check_new_backup(const char *dir, struct err *err)
 {
-	return read_whole(dir, err) ||
+	return backup_read_whole(dir, err) ||
 	       err_wrap(err, err->code == ERR_CORRUPT
 				     ? "the store is damaged, so keep your earlier backups"
 				     : "cannot verify the backup");
-}
-
-/* `old_store` may be NULL. */
-static void print_result(const struct invocation *in, const char *store, const char *backup,
-			 const char *old_store)
-{
-	CLEANUP(json)
-	json_t *result = json_pack("{ss ss ss*}", "store", store, "backup",
-				   strcmp(backup, "-") != 0 && !is_given(in, "from-offsite")
-					   ? dir_absolute(backup, in->mem)
-					   : backup,
-				   "old_store", old_store);
-
-	if (is_given(in, "json"))
-		print_json(result);
 }
 
 /* ---- the two sources of a backup ---- */
@@ -191,20 +150,10 @@ static bool receive_backup(void *transfer, const char *part UNUSED, int fd, stru
 		      err_set(err, ERR_INVALID, "cannot write to stdout: %s", strerror(errno)));
 }
 
-/* A container may have a read-only /var/tmp, and /tmp is often in memory. */
-static const char *scratch_parent(void)
-{
-	const char *chosen = getenv("TMPDIR");
-
-	if (chosen && *chosen)
-		return chosen;
-	return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp";
-}
-
 /* Only a store on disk can be opened, so the stream is also unpacked into a scratch directory. */
 static bool stream_backup(struct transfer *t, struct arena *mem, struct err *err)
 {
-	char *scratch = arena_printf(mem, "%s/pinfold-backup-XXXXXX", scratch_parent());
+	char *scratch = arena_printf(mem, "%s/pinfold-backup-XXXXXX", backup_scratch_parent());
 	bool ok;
 	int fd;
 
@@ -214,13 +163,13 @@ static bool stream_backup(struct transfer *t, struct arena *mem, struct err *err
 		return err_set(err, ERR_INVALID,
 			       "cannot verify the backup in %s: %s; set TMPDIR to a writable "
 			       "directory",
-			       scratch_parent(), strerror(errno));
+			       backup_scratch_parent(), strerror(errno));
 	ok = receive_backup(t, scratch, fd, err) && check_new_backup(scratch, err);
 	close(fd);
 	dir_remove_flat(scratch);
 	if (!ok && err->code == ERR_NO_SPACE)
 		return err_wrap(err, "verifying needs room for the store in %s; set TMPDIR",
-				scratch_parent());
+				backup_scratch_parent());
 	return ok;
 }
 
@@ -287,16 +236,6 @@ static bool find_series(const char *parent, struct arena *mem, glob_t *found)
 		    NULL, found) == 0;
 }
 
-static const char *time_stamp(struct arena *mem)
-{
-	const time_t now = time(NULL);
-	char stamp[32] = "";
-	struct tm tm;
-
-	(void)strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
-	return arena_printf(mem, "%s", stamp);
-}
-
 /* The serial number keeps the order when the clock is wrong. */
 static const char *dated_name(const char *parent, struct arena *mem)
 {
@@ -309,7 +248,7 @@ static const char *dated_name(const char *parent, struct arena *mem)
 			       NULL, 10);
 		globfree(&found);
 	}
-	return arena_printf(mem, "%s/pinfold-%06lu-%s", parent, last + 1, time_stamp(mem));
+	return arena_printf(mem, "%s/pinfold-%06lu-%s", parent, last + 1, backup_time_stamp(mem));
 }
 
 /* NULL if the backup cannot be opened. */
@@ -439,238 +378,10 @@ enum exit_code cmd_store_backup(struct invocation *in)
 		return t.code ? t.code : offline_failed(&err);
 	if (t.offline.store)
 		backup_note_time(t.offline.store, clock_wall_us(&t.offline.clock));
-	print_result(in, t.source, target, NULL);
+	backup_print_result(in, t.source, target, NULL);
 	(void)fprintf(stderr, "Created and verified the backup %s of %s.\n",
 		      t.to_stdout ? "stream" : target, t.source);
 	if (keep)
 		remove_oldest(in->args[0], target, id, keep, in->mem);
 	return EXIT_DONE;
-}
-
-/* ---- restoring ---- */
-
-static bool mark(const char *path, struct err *err)
-{
-	CLEANUP(offline_close) struct offline o = { 0 };
-
-	return (offline_open(path, OFFLINE_CHANGE, &o, err) &&
-		recovery_mark_restored(&(struct documents){ o.store, &o.clock }, 0, err)) ||
-	       err_wrap(err, "cannot mark %s as restored", path);
-}
-
-static bool unpack(void *file, const char *part, int fd, struct err *err)
-{
-	CLEANUP(backup_receiver_free) struct backup_receiver *receiver = backup_receiver_new(fd);
-	struct transfer t = { .receiver = receiver };
-	uint8_t bytes[1 << 16];
-	bool ok = true;
-	size_t n;
-
-	progress_start(&t.progress);
-	while (ok && (n = fread(bytes, 1, sizeof(bytes), file)) > 0)
-		ok = take_bytes(&t, SLICE_OF(bytes, n), err);
-	progress_clear(&t.progress);
-	if (ok && ferror(file))
-		return err_set(err, ERR_INVALID, "cannot read the archive: %s", strerror(errno));
-	return ok && backup_receiver_end(receiver, err) && check_backup(part, err);
-}
-
-static bool restore_local(const char *backup, const char *path, struct err *err)
-{
-	const bool from_stdin = strcmp(backup, "-") == 0;
-	struct stat st;
-	FILE *file;
-	bool ok;
-
-	if (!from_stdin && (stat(backup, &st) != 0 || S_ISDIR(st.st_mode)))
-		return check_backup(backup, err) && offline_make_parent(path, err) &&
-		       copy_dir(backup, path, mark, err);
-	file = from_stdin ? stdin : fopen(backup, "re");
-	if (!file)
-		return err_set(err, ERR_INVALID, "cannot open %s: %s", backup, strerror(errno));
-	ok = offline_make_parent(path, err) && build_dir(path, unpack, file, mark, err);
-	if (!from_stdin)
-		(void)fclose(file);
-	return ok || err_wrap(err, "%s", from_stdin ? "stdin" : backup);
-}
-
-struct restore_source {
-	const char *name; /* a path or "-", or the URL of the off-site backup that was used */
-	const struct offsite_source *offsite; /* NULL: it is local */
-	const struct sealed_backup *backup;
-};
-
-static bool unpack_offsite(void *source, const char *part, int fd, struct err *err)
-{
-	const struct restore_source *from = source;
-
-	return offsite_source_unpack(from->offsite, from->backup, fd, err) &&
-	       check_backup(part, err);
-}
-
-static bool restore(struct restore_source *from, const char *path, struct arena *mem,
-		    struct err *err)
-{
-	struct sealed_backups list;
-
-	if (!from->offsite)
-		return restore_local(from->name, path, err);
-	if (!offsite_source_backups(from->offsite, mem, &list, err) ||
-	    !offline_make_parent(path, err))
-		return false;
-	for (size_t i = 0;; i++) {
-		from->backup = &list.at[i];
-		from->name =
-			arena_printf(mem, "%s/%s", from->offsite->url, from->backup->folder.path);
-		if (build_dir(path, unpack_offsite, from, mark, err))
-			return true;
-		if (err->code != ERR_CORRUPT || i + 1 == list.n)
-			return false;
-		(void)fprintf(stderr, "warning: Trying an older backup, because of %s\n",
-			      err->text);
-	}
-}
-
-/* A name beside `path` that is not taken. */
-static const char *sibling(const char *path, const char *kind, struct arena *mem)
-{
-	const char *dated = arena_printf(mem, "%s.%s-%s", path, kind, time_stamp(mem));
-	const char *name = dated;
-
-	for (unsigned n = 2; access(name, F_OK) == 0; n++)
-		name = arena_printf(mem, "%s-%u", dated, n);
-	return name;
-}
-
-/* After a crash between the two renames there is no store, so no server starts. */
-static bool swap_stores(const char *path, const char *fresh, const char *old, struct err *err)
-{
-	if (rename(path, old) != 0)
-		return err_set(err, ERR_INVALID, "cannot move %s aside: %s", path, strerror(errno));
-	if (rename(fresh, path) != 0)
-		return err_set(err, ERR_INVALID, "cannot rename %s: %s; the old store is now %s",
-			       fresh, strerror(errno), old);
-	return dir_sync_parent(path) ||
-	       err_set(err, ERR_UNAVAILABLE, "cannot sync the directory of %s: %s", path,
-		       strerror(errno));
-}
-
-/* The old store may be damaged, so only its deny list is read, before it is locked.  The lock keeps out
- * a server that has another data directory.  *old is its new name. */
-static bool replace(struct restore_source *from, const char *link, struct arena *mem,
-		    const char **old, struct deny_carry *denied, struct err *err)
-{
-	char path[PATH_MAX];
-	const int lock = realpath(link, path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-	const char *fresh;
-	bool ok;
-
-	if (lock < 0)
-		return err_set(err, ERR_INVALID, "cannot open %s: %s", link, strerror(errno));
-	fresh = sibling(path, "new", mem);
-	*old = sibling(path, "old", mem);
-	*denied = deny_carry_read(path, mem);
-	if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-		ok = err_set(err, ERR_UNAVAILABLE,
-			     "%s is in use; stop the program that has it open", path);
-	else
-		ok = restore(from, fresh, mem, err) && deny_carry_write(denied, fresh, err);
-	ok = ok && offline_give_back(fresh, path, err) && swap_stores(path, fresh, *old, err);
-	if (!ok)
-		dir_remove_flat(fresh);
-	close(lock);
-	return ok;
-}
-
-/* A line by which the operator can tell that it is the intended store. */
-static const char *describe_store(const char *path, struct arena *mem)
-{
-	CLEANUP(offline_close) struct offline o = { 0 };
-	struct owner_usage usage;
-	uint64_t pins = 0;
-	struct err err;
-
-	if (!offline_open(path, OFFLINE_READ, &o, &err) ||
-	    !store_usage(o.store, (struct slice){ 0 }, &usage, &err))
-		return arena_printf(mem, "warning: Cannot count its pins: %s", err.text);
-	for (size_t i = 0; i < ARRAY_LEN(usage.pins); i++)
-		pins += usage.pins[i];
-	return arena_printf(mem, "It has the id %s and %s.", store_id(o.store),
-			    counted(pins, "pin").text);
-}
-
-static void report_deny_list(const struct deny_carry *denied)
-{
-	if (!denied->gap || denied->added > 0)
-		(void)fprintf(stderr,
-			      "Carried over the deny list of the old store. Entries that the "
-			      "backup lacked: %zu.\n",
-			      denied->added);
-	if (denied->added > 0)
-		(void)fputs("Pins of that content may be back. They are not fetched or served; "
-			    "remove them again.\n",
-			    stderr);
-	if (denied->gap)
-		(void)fprintf(stderr, DENY_ADVICE "They were not carried over, because %s.\n",
-			      denied->gap);
-}
-
-static enum exit_code restore_store(struct invocation *in, struct restore_source *from)
-{
-	struct deny_carry denied = { .gap = "there was no old store" };
-	struct offline like = { 0 };
-	const char *path = offline_path(in, &like), *old = NULL, *description;
-	struct err err;
-	bool ok, is_new;
-	int lock;
-
-	if (!path)
-		return EXIT_USAGE;
-	if (like.cluster)
-		return usage_error(in, "a cluster store must be restored from snapshots of its "
-				       "database nodes; then run `pinfold store mark-restored`");
-	is_new = access(like.data, F_OK) != 0;
-	if (!offline_keep_servers_out(like.data, &lock, &err))
-		return offline_failed(&err);
-	if (access(path, F_OK) != 0)
-		ok = restore(from, path, in->mem, &err);
-	else if (is_given(in, "replace"))
-		ok = replace(from, path, in->mem, &old, &denied, &err);
-	else
-		ok = err_set(&err, ERR_INVALID,
-			     "%s already exists; add --replace to move it aside once the backup is "
-			     "verified",
-			     path);
-	description = ok ? describe_store(path, in->mem) : NULL;
-	ok = ok && offline_give_back(path, like.data, &err);
-	server_file_remove(like.data, lock);
-	if (!ok && is_new)
-		rmdir(like.data);
-	if (!ok)
-		return offline_failed(&err);
-	print_result(in, path, from->name, old);
-	if (old)
-		(void)fprintf(stderr,
-			      "Moved the old store to %s. Delete it when you no longer need it.\n",
-			      old);
-	(void)fprintf(stderr, "Restored %s from %s.\n%s\n" RESTORE_ADVICE, path, from->name,
-		      description);
-	report_deny_list(&denied);
-	return EXIT_DONE;
-}
-
-enum exit_code cmd_store_restore(struct invocation *in)
-{
-	CLEANUP(offsite_source_close) struct offsite_source offsite = { 0 };
-	const char *argument = in->n_args > 0 ? in->args[0] : NULL;
-	enum exit_code code;
-
-	if (is_given(in, "from-offsite")) {
-		code = offsite_source_open(in, argument, &offsite);
-		return code ? code
-			    : restore_store(in, &(struct restore_source){ .offsite = &offsite });
-	}
-	if (!argument)
-		return usage_error(in, "name a backup, or add --from-offsite");
-	return restore_store(in, &(struct restore_source){ .name = argument });
 }

@@ -1,0 +1,53 @@
+#include "cli/backup_files.h"
+
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/dir.h"
+#include "cli/client.h"
+#include "cli/offline.h"
+
+bool backup_read_whole(const char *dir, struct err *err)
+{
+	CLEANUP(offline_close) struct offline o = { 0 };
+	struct store_check found;
+	char first[240];
+
+	return offline_open(dir, OFFLINE_READ, &o, err) &&
+	       store_check(o.store, false, NULL, NULL, &found, first, err);
+}
+
+void backup_print_result(const struct invocation *in, const char *store, const char *backup,
+			 const char *old_store)
+{
+	CLEANUP(json)
+	json_t *result = json_pack("{ss ss ss*}", "store", store, "backup",
+				   strcmp(backup, "-") != 0 && !is_given(in, "from-offsite")
+					   ? dir_absolute(backup, in->mem)
+					   : backup,
+				   "old_store", old_store);
+
+	if (is_given(in, "json"))
+		print_json(result);
+}
+
+/* A container may have a read-only /var/tmp, and /tmp is often in memory. */
+const char *backup_scratch_parent(void)
+{
+	const char *chosen = getenv("TMPDIR");
+
+	if (chosen && *chosen)
+		return chosen;
+	return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp";
+}
+
+const char *backup_time_stamp(struct arena *mem)
+{
+	const time_t now = time(NULL);
+	char stamp[32] = "";
+	struct tm tm;
+
+	(void)strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+	return arena_printf(mem, "%s", stamp);
+}
