@@ -22,7 +22,7 @@ void backup_print_result(const struct invocation *in, const char *store, const c
 			 const char *old_store)
 {
 	CLEANUP(json)
-	json_t *result = json_pack("{ss ss ss*}", "store", store, "backup",
+	json_t *result = json_pack("{ss* ss ss*}", "store", store, "backup",
 				   strcmp(backup, "-") != 0 && !is_given(in, "from-offsite")
 					   ? dir_absolute(backup, in->mem)
 					   : backup,

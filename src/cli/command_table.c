@@ -804,6 +804,8 @@ const struct command commands[] = {
 	  cmd_store_restore, 0, 1, .takes = TAKES_CONFIG | TAKES_JSON,
 	  .options = { { "replace", NULL, "Once the backup is verified, rename the existing store to "
 		                          "store.old-TIME and put the backup in its place." },
+		       { "dry-run", NULL, "Only check that the backup can be restored. This needs room for a "
+		                          "temporary copy in TMPDIR, and the server may keep running." },
 		       { "from-offsite", NULL, "Use the newest intact backup at offsite.url. If several stores "
 		                               "are there, the argument is the id of one." } } },
 	{ "store mark-restored", "", "Turn restore mode on after restoring a snapshot or a disk image.",

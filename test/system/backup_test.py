@@ -70,6 +70,18 @@ class Backups(servers.Story):
         pipe(p, "store", "restore", "-", "--data", other.dir, stdin=stream, **OFFLINE)
         self.assertEqual([pin["cid"] for pin in ask(other.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
 
+    def test_a_dry_run_refuses_a_cut_archive_and_replaces_nothing(self):
+        p = self.server()
+        stream = pipe(p, "store", "backup", "-", "--server", p.url, "--key", p.key, **OFFLINE).stdout
+        scratch = self.home / "scratch"
+        dry_run = ("store", "restore", "-", "--dry-run", "--replace", "--data", p.dir)
+        env = {"TMPDIR": str(scratch), **OFFLINE}
+        self.assertIn(b"set TMPDIR", pipe(p, *dry_run, stdin=b"", code=1, **env).stderr)
+        scratch.mkdir()
+        pipe(p, *dry_run, stdin=stream[: len(stream) // 2], code=1, **env)
+        self.assertIn(b"and 1 pin.", pipe(p, *dry_run, stdin=stream, **env).stderr)
+        self.assertEqual([*scratch.iterdir(), *p.dir.glob("store.old-*")], [])
+
     def test_both_forms_verify_the_store(self):
         p = self.server()
         for n in range(50):
@@ -380,9 +392,10 @@ class Manual(Pasting):
         real = {"PINFOLD_ROCKSDB_PATH": str(self.p.dir / "store"), "PINFOLD_SERVER": self.p.url}
         self.more_env = lambda: {"BACKUP": str(self.home / "backup"), "TMPDIR": str(self.home), **real}
         (drill,) = self.blocks("A restore drill")
-        self.assertEqual(self.shell(drill).splitlines()[-1], "2")
+        said = self.shell("exec 2>&1\n" + drill)
+        self.assertRegex(said, r"\AThe backup .* can be restored. Nothing was changed.\nIt has .* and 2 pins.\n\Z")
         self.assertNotIn("restored", self.p.ask("GET", "/v1/status").json)
-        self.assertEqual((set(kubo.pins()), list(self.home.glob("tmp.*"))), (pins, []))
+        self.assertEqual((set(kubo.pins()), list(self.home.glob("pinfold-drill-*"))), (pins, []))
 
 
 class ManualOnCassandra(Pasting):

@@ -244,18 +244,66 @@ static enum exit_code restore_store(struct invocation *in, struct restore_source
 	return EXIT_DONE;
 }
 
+/* A restore accepts records that disagree, because `store check --repair` mends them afterwards. */
+static bool check_records(const char *path, struct err *err)
+{
+	CLEANUP(offline_close) struct offline o = { 0 };
+	struct store_check found;
+	char first[240] = "";
+
+	if (!offline_open(path, OFFLINE_READ, &o, err) ||
+	    !store_check(o.store, false, NULL, NULL, &found, first, err))
+		return false;
+	return found.wrong + found.orphans == 0 ||
+	       err_set(err, ERR_CORRUPT,
+		       "the backup can be restored, but then needs `pinfold store check --repair`: "
+		       "%s",
+		       first);
+}
+
+/* Restores into a temporary directory, and never opens the configured store. */
+static enum exit_code rehearse(struct invocation *in, struct restore_source *from)
+{
+	char *scratch = arena_printf(in->mem, "%s/pinfold-drill-XXXXXX", backup_scratch_parent());
+	const char *path, *description = NULL;
+	struct err err;
+
+	if (!mkdtemp(scratch)) {
+		(void)err_set(&err, ERR_INVALID,
+			      "cannot use %s: %s; set TMPDIR to a writable directory",
+			      backup_scratch_parent(), strerror(errno));
+		return offline_failed(&err);
+	}
+	path = arena_printf(in->mem, "%s/store", scratch);
+	if (restore(from, path, in->mem, &err) && check_records(path, &err))
+		description = describe_store(path, in->mem);
+	else if (err.code == ERR_NO_SPACE)
+		(void)err_wrap(&err, "a dry run needs room for the store in %s; set TMPDIR",
+			       backup_scratch_parent());
+	dir_remove_flat(path);
+	dir_remove_flat(scratch);
+	if (!description)
+		return offline_failed(&err);
+	backup_print_result(in, NULL, from->name, NULL);
+	(void)fprintf(stderr, "The backup %s can be restored. Nothing was changed.\n%s\n",
+		      from->name, description);
+	return EXIT_DONE;
+}
+
 enum exit_code cmd_store_restore(struct invocation *in)
 {
 	CLEANUP(offsite_source_close) struct offsite_source offsite = { 0 };
 	const char *argument = in->n_args > 0 ? in->args[0] : NULL;
-	enum exit_code code;
+	struct restore_source from = { .name = argument };
 
 	if (is_given(in, "from-offsite")) {
-		code = offsite_source_open(in, argument, &offsite);
-		return code ? code
-			    : restore_store(in, &(struct restore_source){ .offsite = &offsite });
-	}
-	if (!argument)
+		const enum exit_code code = offsite_source_open(in, argument, &offsite);
+
+		if (code)
+			return code;
+		from.offsite = &offsite;
+	} else if (!argument) {
 		return usage_error(in, "name a backup, or add --from-offsite");
-	return restore_store(in, &(struct restore_source){ .name = argument });
+	}
+	return is_given(in, "dry-run") ? rehearse(in, &from) : restore_store(in, &from);
 }
