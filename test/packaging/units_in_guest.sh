@@ -28,6 +28,16 @@ pinfold store restore /var/backups/pinfold/pinfold-*Z
 systemctl start pinfold
 pinfold pin ls | grep pinned
 
+install -d -o pinfold /mnt/offsite
+export PINFOLD_OFFSITE_URL=file:///mnt/offsite PINFOLD_OFFSITE_BACKUP_KEY=a-long-enough-passphrase
+env | grep ^PINFOLD_OFFSITE_ >/etc/pinfold/pinfold.env
+systemctl restart pinfold
+pinfold offsite sync
+ls /mnt/offsite/*/content/*/*.car
+pinfold offsite check
+pinfold store restore --from-offsite --dry-run
+unset PINFOLD_OFFSITE_URL PINFOLD_OFFSITE_BACKUP_KEY
+
 cat >/etc/pinfold/pinfold.env <<END
 PINFOLD_STORE_KIND=scylla
 PINFOLD_STORE_SCYLLA_HOSTS=127.0.0.1
