@@ -7,6 +7,7 @@ groups:
   - name: pinfold-totals
     interval: 30s
     rules:
+      # Totals of the whole service.
       - record: job:cluster_pin_desired:sum
         expr: sum by (job) (cluster_pin_desired{job=~"pinfold.*"})
       - record: job:cluster_pin_actual:sum
@@ -168,5 +169,6 @@ groups:
       - record: slo:burn_rate
         labels: {window: 3d}
         expr: sum_over_time(slo:breached[3d]) / 4320 / slo:error_budget_ratio
+      # The unspent share of the 30-day budget. It is negative when the budget is overspent.
       - record: slo:error_budget_remaining_ratio
         expr: 1 - sum_over_time(slo:breached[30d]) / 43200 / slo:error_budget_ratio

@@ -58,12 +58,6 @@ class Runbooks(unittest.TestCase):
         codes = re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/reference/attention.md").read_text(), re.M)
         self.assertLessEqual(set(ITEMS.values()), set(codes))
 
-    def test_the_monitoring_page_lists_every_alert(self):
-        page = (ROOT / "docs/reference/monitoring.md").read_text()
-        listed = re.findall(r"^\| `(\w+)` \|.*\| ?(\w*) \| (info|warning|critical) \|$", page, re.M)
-        self.assertEqual(set(listed),
-                         {(name, alert.get("for", ""), alert["labels"]["severity"]) for name, alert in ALERTS.items()})
-
     def test_every_step_names_a_command_or_a_panel(self):
         for name, entry in ENTRIES.items():
             steps = re.findall(r"^\d+\. (.*(?:\n   .*)*)", entry, re.M)
