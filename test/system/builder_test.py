@@ -168,6 +168,12 @@ class Fallbacks(Comparing):
             with self.subTest(option):
                 self.assert_built_by_kubo(lambda q=query: self.entries(self.proxy_port, self.body, **q)[-1][1], **query)
 
+    def test_the_settings_of_a_malformed_option_are_refused(self):
+        for name in ("raw-leaves", "cid-version"):
+            reply = self.p.ask("GET", f"/v1/add/settings?{name}=null")
+            self.assertEqual(reply.status, 400)
+            self.assertIn(f"{name} must be", reply.json["detail"])
+
     def test_each_unsupported_setting(self):
         for settings in ({"UnixFSChunker": "buzhash"}, {"UnixFSDAGLayout": "trickle"}, {THRESHOLD: "1kB"},
                          {"HashFunction": "sha2-512", "CidVersion": 1}, {"UnixFSPBNodeFieldOrder": "data-first"}):

@@ -7,6 +7,7 @@
 #include "model/excerpt.h"
 #include "net/url.h"
 #include "role/api/pin_json.h"
+#include "role/api/query.h"
 #include "role/api/upload_stream.h"
 #include "role/api/v1/v1_sites.h"
 
@@ -326,12 +327,30 @@ bool v1_add(struct call *c, struct err *err)
 	return upload_stream(c, &options, face, err);
 }
 
+/* An upload leaves these checks to Kubo, which never sees a request for the settings. */
+static bool check_kubo_options(struct call *c, struct err *err)
+{
+	CLEANUP(json_decref) json_t *number = NULL;
+	struct slice raw_leaves, version;
+	bool is_raw;
+
+	if (!query_one(c->req->query, "raw-leaves", c->mem, &raw_leaves, err) ||
+	    !query_one(c->req->query, "cid-version", c->mem, &version, err))
+		return false;
+	if (raw_leaves.ptr && !read_flag(SLICE_LIT("raw-leaves"), raw_leaves, &is_raw, err))
+		return false;
+	if (!version.ptr)
+		return true;
+	number = number_of(version, c->mem);
+	return json_is_integer(number) || err_set(err, ERR_INVALID, "cid-version must be a number");
+}
+
 bool v1_add_settings(struct call *c, struct err *err)
 {
 	struct upload_options options;
 	struct publishing *site;
 
-	if (!read_options(c, &options, &site, err))
+	if (!check_kubo_options(c, err) || !read_options(c, &options, &site, err))
 		return false;
 	return (options.is_version && !site) || upload_reply_settings(c, &options, err);
 }
