@@ -302,6 +302,7 @@ class Hostile(servers.Story):
                               "--exclude-path", "/v1/events",  # the response never ends
                               "--exclude-path", "/v1/add",  # the fake Kubo cannot add; see upload_test.py
                               *(f"--exclude-path=/v1/pins/{{id}}/{part}" for part in ("content", "stat", "entries")),  # see download_test.py
+                              "--exclude-path", "/v1/pins/{id}/missing",  # the fake has no blocks; see partial_reads_test.py
                               "--exclude-path", "/v1/store/backup"],  # it writes where it is told to
                              capture_output=True, text=True, timeout=600, env={**os.environ, "ST_EXAMPLES": "10"})
         if out.returncode != 0:
