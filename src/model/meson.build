@@ -66,6 +66,7 @@ foreach t : [
   'request_model',
   'revision',
   'root_block',
+  's3_address',
   'time_text',
   'ulid',
   'unfinished',
