@@ -1,6 +1,7 @@
 /* Compares every kind of letter with letters_test.txt.  Without an argument, it prints the new text of that file. */
 #include "billing/letters.h"
 
+#include <assert.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -46,6 +47,7 @@ static struct invoice *add(struct book *b, const char *total, enum provider_kind
 	inv.provider = provider;
 	inv.replaces = ledger_to_replace(ledger, inv.period, b->mem);
 	if (inv.total < 0) {
+		assert(ledger->at);
 		inv.kind = KIND_CREDIT_NOTE;
 		inv.credits = ledger->at[0].number;
 	}

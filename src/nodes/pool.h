@@ -28,8 +28,8 @@ struct node_loan {
 	struct node_link *link; /* NULL: nothing is borrowed */
 	const char *refusal;    /* why not, for the caller */
 	bool never_had_node;    /* so waiting is of no use */
-	struct slice peer_id;
 	uint32_t peer_no;
+	struct slice peer_id;
 	const struct peer_row *peer;
 
 	struct slots *slots; /* private, as is the rest */

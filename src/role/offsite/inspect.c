@@ -6,8 +6,12 @@
 
 uint32_t keeper_stamp(uint32_t place, uint64_t epoch)
 {
-	const uint64_t both[] = { place, epoch };
+	uint8_t both[2 * sizeof(uint64_t)];
 
+	for (size_t i = 0; i < sizeof(uint64_t); i++) {
+		both[i] = (uint8_t)((uint64_t)place >> (8 * i));
+		both[sizeof(uint64_t) + i] = (uint8_t)(epoch >> (8 * i));
+	}
 	return slice_hash(MAP_KEY(both)) | 1U << 31;
 }
 

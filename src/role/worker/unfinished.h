@@ -13,13 +13,13 @@ enum unfinished_fate {
 };
 
 struct unfinished {
-	struct cid cid;
 	uint64_t bytes;
 	enum unfinished_fate fate;
 	enum copy_failure failure; /* of its last attempt */
 	bool had_task;             /* otherwise only the store has listed it */
 	bool has_entry;            /* in MFS */
 	bool is_reported;          /* as collected */
+	struct cid cid;
 };
 
 /* Whether the node may have blocks of this unsettled copy that no pin holds. */

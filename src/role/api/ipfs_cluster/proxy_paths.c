@@ -1,4 +1,6 @@
 /* Where in an owner's pins the CIDs are that the IPFS proxy has returned from add and ls.  Kubo's clients read them next. */
+#include <assert.h>
+
 #include "content/dag_path.h"
 #include "content/fair_cache.h"
 #include "role/api/download_reply.h"
@@ -61,6 +63,7 @@ static void note_entries(void *listing, struct slice piece)
 		return;
 	buf_add(&text, l->rest, l->rest_len);
 	buf_add_slice(&text, piece);
+	assert(text.ptr);
 	at = (const char *)text.ptr;
 	end = at + text.len;
 	while ((start = memmem(at, (size_t)(end - at), ENTRY_START, strlen(ENTRY_START)))) {
