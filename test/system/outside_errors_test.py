@@ -93,6 +93,7 @@ class Outside(servers.Story):
 
     def test_nats_from_a_server_and_a_worker(self):
         nats = Nats(self.dir)
+        self.addCleanup(nats.stop)
         p = server(self, nats=nats.urls[0]).start()
         node = self.fake("--id", servers.peer_id("remote"))
         worker = Worker(self.dir / "worker", [p.url], p.owner_key("ops", "worker"), [node.url], nats.urls).start()
