@@ -1,8 +1,6 @@
 #include "cli/backup_files.h"
 
-#include <stdlib.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "base/dir.h"
 #include "cli/client.h"
@@ -22,7 +20,7 @@ void backup_print_result(const struct invocation *in, const char *store, const c
 			 const char *old_store)
 {
 	CLEANUP(json)
-	json_t *result = json_pack("{ss* ss ss*}", "store", store, "backup",
+	json_t *result = json_pack("{ss ss ss*}", "store", store, "backup",
 				   strcmp(backup, "-") != 0 && !is_given(in, "from-offsite")
 					   ? dir_absolute(backup, in->mem)
 					   : backup,
@@ -30,16 +28,6 @@ void backup_print_result(const struct invocation *in, const char *store, const c
 
 	if (is_given(in, "json"))
 		print_json(result);
-}
-
-/* A container may have a read-only /var/tmp, and /tmp is often in memory. */
-const char *backup_scratch_parent(void)
-{
-	const char *chosen = getenv("TMPDIR");
-
-	if (chosen && *chosen)
-		return chosen;
-	return access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp";
 }
 
 const char *backup_time_stamp(struct arena *mem)

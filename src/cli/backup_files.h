@@ -6,12 +6,9 @@
 /* Opens the store in `dir` and reads all of it. */
 bool backup_read_whole(const char *dir, struct err *err) MUST_CHECK;
 
-/* Prints the paths if --json is given.  `store` and `old_store` may be NULL. */
+/* Prints the paths if --json is given.  `old_store` may be NULL. */
 void backup_print_result(const struct invocation *in, const char *store, const char *backup,
 			 const char *old_store);
-
-/* The directory for a temporary copy of a store. */
-const char *backup_scratch_parent(void);
 
 /* The current time, for a file name. */
 const char *backup_time_stamp(struct arena *mem);

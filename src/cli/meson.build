@@ -60,6 +60,7 @@ cli = declare_dependency(
     'local_dag.c',
     'save_car.c',
     'redirects_note.c',
+    'scratch_dir.c',
     'upload_delta.c',
     'upload_files.c',
     'upload_form.c',

@@ -79,8 +79,18 @@ class Backups(servers.Story):
         self.assertIn(b"set TMPDIR", pipe(p, *dry_run, stdin=b"", code=1, **env).stderr)
         scratch.mkdir()
         pipe(p, *dry_run, stdin=stream[: len(stream) // 2], code=1, **env)
-        self.assertIn(b"and 1 pin.", pipe(p, *dry_run, stdin=stream, **env).stderr)
+        self.assertEqual(json.loads(pipe(p, *dry_run, "--json", stdin=stream, **env).stdout)["pins"], 1)
         self.assertEqual([*scratch.iterdir(), *p.dir.glob("store.old-*")], [])
+
+    def kill_a_restore(self, p, part, *args):
+        command, env = [PROGRAM, "store", "restore", "-", *args], p.env(TMPDIR=str(self.home), **OFFLINE)
+        with subprocess.Popen(command, env=env, stdin=subprocess.PIPE) as run:
+            until(lambda: list(self.home.glob(part)), "the restore has begun")
+            run.kill()
+
+    def test_a_killed_dry_run_leaves_no_copy_of_the_store(self):
+        self.kill_a_restore(self.server(), "pinfold-*/store.part", "--dry-run")
+        until(lambda: not list(self.home.glob("pinfold-*")), "the copy is removed")
 
     def test_both_forms_verify_the_store(self):
         p = self.server()
@@ -395,7 +405,7 @@ class Manual(Pasting):
         said = self.shell("exec 2>&1\n" + drill)
         self.assertRegex(said, r"\AThe backup .* can be restored. Nothing was changed.\nIt has .* and 2 pins.\n\Z")
         self.assertNotIn("restored", self.p.ask("GET", "/v1/status").json)
-        self.assertEqual((set(kubo.pins()), list(self.home.glob("pinfold-drill-*"))), (pins, []))
+        self.assertEqual((set(kubo.pins()), list(self.home.glob("pinfold-backup-*"))), (pins, []))
 
 
 class ManualOnCassandra(Pasting):

@@ -196,7 +196,7 @@ class Repair(OffsiteStory):
         self.configure(backup_key="wrong")
         self.assertIn("another offsite.backup_key", self.offline(*restore, code=1).stderr)
         self.configure()
-        self.assertRegex(self.offline(*restore, "--dry-run").stderr, r"(?s)older backup.*Nothing was changed")
+        self.assertRegex(self.offline(*restore, "--dry-run", code=1).stderr, r"(?s)older backup.*newest backup is dam")
         self.assertRegex(self.offline(*restore).stderr, r"(?s)older backup.* 1 pin\.")
         p.start()
         self.sync()

@@ -16,6 +16,7 @@
 #include "cli/copy_dir.h"
 #include "cli/offline.h"
 #include "cli/progress.h"
+#include "cli/scratch_dir.h"
 #include "server/runtime/server_file.h"
 
 #define STALL_S     300 /* a server may need long for its checkpoint */
@@ -50,7 +51,7 @@ static void transfer_close_at_scope_end(struct transfer *t)
 static bool take_bytes(struct transfer *t, struct slice bytes, struct err *err)
 {
 	t->bytes += bytes.len;
-	progress_show_bytes(&t->progress, t->bytes, t->total > t->bytes ? t->total : 0);
+	progress_show_received(&t->progress, t->bytes, t->total > t->bytes ? t->total : 0);
 	return backup_receiver_add(t->receiver, bytes, err) &&
 	       (!t->to_stdout || fwrite(bytes.ptr, 1, bytes.len, stdout) == bytes.len ||
 		err_set(err, ERR_INVALID, "cannot write to stdout: %s", strerror(errno)));
@@ -153,24 +154,23 @@ static bool receive_backup(void *transfer, const char *part UNUSED, int fd, stru
 /* Only a store on disk can be opened, so the stream is also unpacked into a scratch directory. */
 static bool stream_backup(struct transfer *t, struct arena *mem, struct err *err)
 {
-	char *scratch = arena_printf(mem, "%s/pinfold-backup-XXXXXX", backup_scratch_parent());
+	struct scratch_dir scratch;
 	bool ok;
 	int fd;
 
-	(void)signal(SIGPIPE, SIG_IGN); /* a reader that exits must not leave the copy behind */
-	fd = mkdtemp(scratch) ? open(scratch, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-	if (fd < 0)
-		return err_set(err, ERR_INVALID,
-			       "cannot verify the backup in %s: %s; set TMPDIR to a writable "
-			       "directory",
-			       backup_scratch_parent(), strerror(errno));
-	ok = receive_backup(t, scratch, fd, err) && check_new_backup(scratch, err);
-	close(fd);
-	dir_remove_flat(scratch);
-	if (!ok && err->code == ERR_NO_SPACE)
-		return err_wrap(err, "verifying needs room for the store in %s; set TMPDIR",
-				backup_scratch_parent());
-	return ok;
+	(void)signal(SIGPIPE, SIG_IGN); /* a reader that exits is reported as an error */
+	if (!scratch_dir_make(mem, &scratch, err))
+		return false;
+	fd = open(scratch.path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd >= 0) {
+		ok = receive_backup(t, scratch.path, fd, err) &&
+		     check_new_backup(scratch.path, err);
+		close(fd);
+	} else {
+		ok = err_set(err, ERR_INVALID, "cannot open %s: %s", scratch.path, strerror(errno));
+	}
+	scratch_dir_remove(&scratch);
+	return ok || scratch_dir_explain(err);
 }
 
 /* It writes the directory itself, perhaps into a private /tmp or a container. */

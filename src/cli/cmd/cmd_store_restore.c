@@ -11,6 +11,7 @@
 #include "base/counted.h"
 #include "base/dir.h"
 #include "cli/backup_files.h"
+#include "cli/client.h"
 #include "cli/cmd/cmd_recovery.h"
 #include "cli/commands.h"
 #include "cli/copy_dir.h"
@@ -18,6 +19,7 @@
 #include "cli/offline.h"
 #include "cli/offsite_source.h"
 #include "cli/progress.h"
+#include "cli/scratch_dir.h"
 #include "server/runtime/server_file.h"
 #include "service/recovery.h"
 
@@ -51,7 +53,7 @@ static bool unpack(void *file, const char *part, int fd, struct err *err)
 	progress_start(&progress);
 	while (ok && (n = fread(bytes, 1, sizeof(bytes), file)) > 0) {
 		total += n;
-		progress_show_bytes(&progress, total, 0);
+		progress_show_received(&progress, total, 0);
 		ok = backup_receiver_add(receiver, SLICE_OF(bytes, n), err);
 	}
 	progress_clear(&progress);
@@ -83,6 +85,7 @@ struct restore_source {
 	const char *name; /* a path or "-", or the URL of the off-site backup that was used */
 	const struct offsite_source *offsite; /* NULL: it is local */
 	const struct sealed_backup *backup;
+	size_t n_damaged; /* newer off-site backups that were skipped */
 };
 
 static bool unpack_offsite(void *source, const char *part, int fd, struct err *err)
@@ -111,7 +114,8 @@ static bool restore(struct restore_source *from, const char *path, struct arena 
 			return true;
 		if (err->code != ERR_CORRUPT || i + 1 == list.n)
 			return false;
-		(void)fprintf(stderr, "warning: Trying an older backup, because of %s\n",
+		from->n_damaged++;
+		(void)fprintf(stderr, "warning: Cannot use %s. Trying an older backup.\n",
 			      err->text);
 	}
 }
@@ -167,21 +171,38 @@ static bool replace(struct restore_source *from, const char *link, struct arena 
 	return ok;
 }
 
-/* A line by which the operator can tell that it is the intended store. */
-static const char *describe_store(const char *path, struct arena *mem)
+/* What tells the operator that it is the intended store. */
+struct store_summary {
+	const char *id;
+	uint64_t pins;
+	const char *text;
+};
+
+static bool summarize(const char *path, struct arena *mem, struct store_summary *out,
+		      struct err *err)
 {
 	CLEANUP(offline_close) struct offline o = { 0 };
 	struct owner_usage usage;
-	uint64_t pins = 0;
+
+	if (!offline_open(path, OFFLINE_READ, &o, err) ||
+	    !store_usage(o.store, (struct slice){ 0 }, &usage, err))
+		return false;
+	*out = (struct store_summary){ .id = arena_printf(mem, "%s", store_id(o.store)) };
+	for (size_t i = 0; i < ARRAY_LEN(usage.pins); i++)
+		out->pins += usage.pins[i];
+	out->text = arena_printf(mem, "It has the id %s and %s.", out->id,
+				 counted(out->pins, "pin").text);
+	return true;
+}
+
+static const char *describe_store(const char *path, struct arena *mem)
+{
+	struct store_summary summary;
 	struct err err;
 
-	if (!offline_open(path, OFFLINE_READ, &o, &err) ||
-	    !store_usage(o.store, (struct slice){ 0 }, &usage, &err))
-		return arena_printf(mem, "warning: Cannot count its pins: %s", err.text);
-	for (size_t i = 0; i < ARRAY_LEN(usage.pins); i++)
-		pins += usage.pins[i];
-	return arena_printf(mem, "It has the id %s and %s.", store_id(o.store),
-			    counted(pins, "pin").text);
+	return summarize(path, mem, &summary, &err)
+		       ? summary.text
+		       : arena_printf(mem, "warning: Cannot count its pins: %s", err.text);
 }
 
 static void report_deny_list(const struct deny_carry *denied)
@@ -261,33 +282,46 @@ static bool check_records(const char *path, struct err *err)
 		       first);
 }
 
+static void print_rehearsal(const struct invocation *in, const struct restore_source *from,
+			    const struct store_summary *summary)
+{
+	CLEANUP(json)
+	json_t *result = json_pack("{ss ss sI sI}", "backup", from->name, "store_id", summary->id,
+				   "pins", (json_int_t)summary->pins, "damaged_backups",
+				   (json_int_t)from->n_damaged);
+
+	if (is_given(in, "json"))
+		print_json(result);
+	(void)fprintf(stderr, "The backup %s can be restored. Nothing was changed.\n%s\n",
+		      strcmp(from->name, "-") == 0 ? "on stdin" : from->name, summary->text);
+	if (from->n_damaged > 0)
+		(void)fputs("pinfold: the newest backup is damaged; run `pinfold offsite sync` to "
+			    "write a new one\n",
+			    stderr);
+}
+
 /* Restores into a temporary directory, and never opens the configured store. */
 static enum exit_code rehearse(struct invocation *in, struct restore_source *from)
 {
-	char *scratch = arena_printf(in->mem, "%s/pinfold-drill-XXXXXX", backup_scratch_parent());
-	const char *path, *description = NULL;
+	struct store_summary summary;
+	struct scratch_dir scratch;
+	const char *path;
 	struct err err;
+	bool ok;
 
-	if (!mkdtemp(scratch)) {
-		(void)err_set(&err, ERR_INVALID,
-			      "cannot use %s: %s; set TMPDIR to a writable directory",
-			      backup_scratch_parent(), strerror(errno));
+	if (!scratch_dir_make(in->mem, &scratch, &err))
+		return offline_failed(&err);
+	path = arena_printf(in->mem, "%s/store", scratch.path);
+	ok = restore(from, path, in->mem, &err) && check_records(path, &err) &&
+	     summarize(path, in->mem, &summary, &err);
+	dir_remove_flat(path);
+	scratch_dir_remove(&scratch);
+	if (!ok) {
+		(void)scratch_dir_explain(&err);
 		return offline_failed(&err);
 	}
-	path = arena_printf(in->mem, "%s/store", scratch);
-	if (restore(from, path, in->mem, &err) && check_records(path, &err))
-		description = describe_store(path, in->mem);
-	else if (err.code == ERR_NO_SPACE)
-		(void)err_wrap(&err, "a dry run needs room for the store in %s; set TMPDIR",
-			       backup_scratch_parent());
-	dir_remove_flat(path);
-	dir_remove_flat(scratch);
-	if (!description)
-		return offline_failed(&err);
-	backup_print_result(in, NULL, from->name, NULL);
-	(void)fprintf(stderr, "The backup %s can be restored. Nothing was changed.\n%s\n",
-		      from->name, description);
-	return EXIT_DONE;
+	print_rehearsal(in, from, &summary);
+	return from->n_damaged > 0 ? EXIT_FAILED : EXIT_DONE;
 }
 
 enum exit_code cmd_store_restore(struct invocation *in)
