@@ -90,6 +90,11 @@ bool build_dir(const char *to, fill_dir_fn *fill, void *ctx, copy_dir_fn *finish
 		return err_set(err, ERR_INVALID,
 			       "%s already exists; move it away first, or choose a new directory",
 			       to);
+	if (lstat(part, &st) == 0)
+		return err_set(err, ERR_INVALID,
+			       "%s is an unfinished copy; if no other backup or restore is "
+			       "running, delete it and try again",
+			       part);
 	if (mkdir(part, 0700) != 0)
 		return errno != ENOENT ? sys_failed(err, "cannot create", part)
 				       : err_set(err, ERR_INVALID,

@@ -92,6 +92,12 @@ class Backups(servers.Story):
         self.kill_a_restore(self.server(), "pinfold-*/store.part", "--dry-run")
         until(lambda: not list(self.home.glob("pinfold-*")), "the copy is removed")
 
+    def test_a_restore_names_what_a_killed_one_has_left(self):
+        p, data = self.server(), self.home / "new"
+        self.kill_a_restore(p, "new/store.part", "--data", data)
+        said = pipe(p, "store", "restore", "-", "--data", data, code=1, **OFFLINE).stderr
+        self.assertRegex(said, b"store.part is an unfinished copy.*delete it")
+
     def test_both_forms_verify_the_store(self):
         p = self.server()
         for n in range(50):
