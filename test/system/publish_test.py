@@ -60,6 +60,11 @@ class Versions(Publishing):
 class Isolated(Publishing):
     count = 1
 
+    def test_a_version_that_lacks_nodes_says_why_it_waits(self):
+        self.serve()
+        said = self.run_publish(self.site("two"), "--copies", "2", "--timeout", "1ms", code=1).stderr
+        self.assertIn("warning: No node can take 1 of the requested copies", said)
+
     def test_a_node_that_reaches_nobody_has_announced_nothing(self):
         p = self.serve()
         self.publish("1")

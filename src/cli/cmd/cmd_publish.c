@@ -6,6 +6,7 @@
 #include "cli/ask.h"
 #include "cli/cmd/cmd_add.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_watch.h"
 #include "cli/cmd/site_key_file.h"
 #include "cli/commands.h"
 #include "cli/gateway_ban.h"
@@ -192,6 +193,8 @@ static enum exit_code await_switch(struct publish *p, const char *cid)
 				      p->label.text);
 			return EXIT_FAILED;
 		}
+		if (!shown && !is(version, "status", "pinned"))
+			pin_warn_if_unplaceable(p->client, text_of(p, version, "id"));
 		if (is(version, "status", "failed") || mono_us() >= until_us)
 			return give_up(p, version);
 		pin = client_try_get(p->client, arena_printf(p->in->mem, "/v1/pins/%s?wait=1s",

@@ -59,7 +59,7 @@ static json_int_t number(const json_t *object, const char *name)
 }
 
 /* The server counts missing copies up to the maximum; the request is met at the minimum. */
-static void warn_if_unplaceable(struct client *client, const char *id)
+void pin_warn_if_unplaceable(struct client *client, const char *id)
 {
 	struct arena *mem = client->in->mem;
 	CLEANUP(json) json_t *pin = client_try_get(client, arena_printf(mem, "/v1/pins/%s", id));
@@ -147,6 +147,6 @@ enum exit_code pin_watch_finish(struct pin_watch *watch, struct client *client)
 	json_t *id;
 
 	json_object_foreach(watch->samples, constraints, id)
-		warn_if_unplaceable(client, json_string_value(id));
+		pin_warn_if_unplaceable(client, json_string_value(id));
 	return watch->wait ? wait_for_all(watch, client) : EXIT_DONE;
 }

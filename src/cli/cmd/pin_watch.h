@@ -16,3 +16,6 @@ void pin_watch_add(struct pin_watch *watch, const json_t *pin);
 /* Warns about requests that the nodes cannot meet.  Then waits, with a progress bar, until each pin
  * is pinned or has failed, or --timeout is over; EXIT_FAILED unless all are pinned. */
 enum exit_code pin_watch_finish(struct pin_watch *watch, struct client *client);
+
+/* Warns if too few nodes qualify for the minimum of this pin. */
+void pin_warn_if_unplaceable(struct client *client, const char *id);
