@@ -169,7 +169,7 @@ class Fallbacks(Comparing):
                 self.assert_built_by_kubo(lambda q=query: self.entries(self.proxy_port, self.body, **q)[-1][1], **query)
 
     def test_the_settings_of_a_malformed_option_are_refused(self):
-        for name in ("raw-leaves", "cid-version"):
+        for name in ("raw-leaves", "trickle", "cid-version"):
             reply = self.p.ask("GET", f"/v1/add/settings?{name}=null")
             self.assertEqual(reply.status, 400)
             self.assertIn(f"{name} must be", reply.json["detail"])

@@ -327,17 +327,23 @@ bool v1_add(struct call *c, struct err *err)
 	return upload_stream(c, &options, face, err);
 }
 
-/* An upload leaves these checks to Kubo, which never sees a request for the settings. */
+static bool check_flag(struct call *c, const char *name, struct err *err)
+{
+	struct slice value;
+	bool is_set;
+
+	return query_one(c->req->query, name, c->mem, &value, err) &&
+	       (!value.ptr || read_flag(slice_str(name), value, &is_set, err));
+}
+
+/* An upload leaves the types of these to Kubo, which never sees a request for the settings. */
 static bool check_kubo_options(struct call *c, struct err *err)
 {
 	CLEANUP(json_decref) json_t *number = NULL;
-	struct slice raw_leaves, version;
-	bool is_raw;
+	struct slice version;
 
-	if (!query_one(c->req->query, "raw-leaves", c->mem, &raw_leaves, err) ||
+	if (!check_flag(c, "raw-leaves", err) || !check_flag(c, "trickle", err) ||
 	    !query_one(c->req->query, "cid-version", c->mem, &version, err))
-		return false;
-	if (raw_leaves.ptr && !read_flag(SLICE_LIT("raw-leaves"), raw_leaves, &is_raw, err))
 		return false;
 	if (!version.ptr)
 		return true;
