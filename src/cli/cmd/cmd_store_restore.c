@@ -265,7 +265,7 @@ static enum exit_code restore_store(struct invocation *in, struct restore_source
 	return EXIT_DONE;
 }
 
-/* A restore accepts records that disagree, because `store check --repair` mends them afterwards. */
+/* A restore accepts records that disagree, because `store check --repair` fixes them afterwards. */
 static bool check_records(const char *path, struct err *err)
 {
 	CLEANUP(offline_close) struct offline o = { 0 };
