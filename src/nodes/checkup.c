@@ -66,6 +66,7 @@ static bool check_setup(struct run *r, struct err *err)
 	const struct verdict_facts facts = {
 		.replies = calls,
 		.profile = r->checkup->policy.profile,
+		.keep_free_bytes = r->checkup->policy.keep_free_bytes,
 		.has_gateway = r->checkup->policy.has_gateway,
 		.only_loopback = gaps_only_loopback(r->up[r->at]),
 		.has_clone = has_clone(r->checkup->nodes, r->up[r->at]),

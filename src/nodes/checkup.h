@@ -12,6 +12,7 @@
 
 struct checkup_policy {
 	enum import_profile profile; /* upload.profile */
+	uint64_t keep_free_bytes;    /* planner.keep_free */
 	bool has_gateway;            /* gateway.listen is set */
 	bool relays;                 /* peer.relay */
 };

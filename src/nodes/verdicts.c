@@ -220,6 +220,14 @@ static struct node_result judge_storage_max(const struct judge *j)
 
 	if (!json_is_number(max))
 		return not_checked(j, PROBE_REPO);
+	if (json_number_value(max) <= (double)j->facts->keep_free_bytes)
+		return result(
+			VERDICT_NOTE, /* the item nodes_full has the warning */
+			arena_printf(j->mem,
+				     "It gets no copies, because its Datastore.StorageMax of %s "
+				     "does not exceed planner.keep_free.",
+				     size_text(json_number_value(max), j->mem)),
+			"Raise Datastore.StorageMax and restart Kubo, or lower planner.keep_free.");
 	if (json_number_value(max) != DEFAULT_STORAGE_MAX)
 		return result(VERDICT_OK, NULL, NULL);
 	return result(

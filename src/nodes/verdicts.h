@@ -9,6 +9,7 @@
 struct verdict_facts {
 	const struct batch_call *replies; /* KUBO_PROBES of them, by probe */
 	enum import_profile profile;      /* upload.profile */
+	uint64_t keep_free_bytes;         /* planner.keep_free */
 	bool has_gateway;                 /* Pinfold's own is on */
 	bool only_loopback;               /* the node has addresses, and none but loopback ones */
 	bool has_clone;                   /* another repository answers with its peer ID */

@@ -147,6 +147,23 @@ static void an_old_version_on_loopback_without_routing_is_a_note(void **state UN
 	assert_int_equal(f.results[NODE_CHECK_VERSION].verdict, VERDICT_FAILED);
 }
 
+static void a_storage_max_within_the_reserve_is_noted(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct batch_call calls[KUBO_PROBES];
+	struct verdict_facts facts = { .replies = calls, .keep_free_bytes = 1000 };
+	struct node_findings f = { .peer = 2 };
+
+	answer_as_a_sound_node(calls);
+	answer(&calls[PROBE_REPO], ERR_NONE, "{\"StorageMax\":1000}");
+	verdicts_judge(&facts, mem, &f);
+	assert_int_equal(f.results[NODE_CHECK_STORAGE_MAX].verdict, VERDICT_NOTE);
+	assert_non_null(strstr(f.results[NODE_CHECK_STORAGE_MAX].detail, "planner.keep_free"));
+	facts.keep_free_bytes--;
+	verdicts_judge(&facts, mem, &f);
+	assert_int_equal(f.results[NODE_CHECK_STORAGE_MAX].verdict, VERDICT_OK);
+}
+
 static void a_server_may_probe_but_not_change_or_read_secrets(void **state UNUSED)
 {
 	static const char *const refused[] = {
@@ -196,6 +213,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_reply_changes_one_result),
 		cmocka_unit_test(an_old_version_on_loopback_without_routing_is_a_note),
+		cmocka_unit_test(a_storage_max_within_the_reserve_is_noted),
 		cmocka_unit_test(a_server_may_probe_but_not_change_or_read_secrets),
 		cmocka_unit_test(being_neighbours_is_mutual),
 	};

@@ -13,6 +13,7 @@ struct node_threads {
 struct checkup_policy node_threads_policy(const struct config *c)
 {
 	return (struct checkup_policy){ .profile = (enum import_profile)c->upload.profile,
+					.keep_free_bytes = c->planner.keep_free,
 					.has_gateway = *c->gateway.listen != '\0',
 					.relays = c->peer.relay };
 }
