@@ -6,6 +6,21 @@
 #include "cli/client.h"
 #include "cli/offline.h"
 
+#define DIGITS_2 "[0-9][0-9]"
+#define DATED                                                                         \
+	"pinfold-" DIGITS_2 DIGITS_2 DIGITS_2 "-" DIGITS_2 DIGITS_2 DIGITS_2 DIGITS_2 \
+	"T" DIGITS_2 DIGITS_2 DIGITS_2 "Z"
+
+bool backup_find_series(const char *parent, struct arena *mem, glob_t *found)
+{
+	CLEANUP(buf_free) struct buf pattern = { 0 };
+
+	for (const char *c = parent; *c; c++)
+		buf_printf(&pattern, *c == '/' ? "%c" : "\\%c", *c);
+	return glob(arena_printf(mem, "%.*s/" DATED, SLICE_FMT(buf_slice(&pattern))), GLOB_ONLYDIR,
+		    NULL, found) == 0;
+}
+
 bool backup_read_whole(const char *dir, struct err *err)
 {
 	CLEANUP(offline_close) struct offline o = { 0 };

@@ -19,6 +19,7 @@ import servers
 from payments import ask
 from restore_test import OFFLINE, held_cids
 from servers import PROGRAM, ROOT, Pinfold, cid_of, until
+from store_damage import empty_table
 from tenants import audit
 
 
@@ -69,6 +70,30 @@ class Backups(servers.Story):
             self.assertFalse((other.dir / "store").exists())
         pipe(p, "store", "restore", "-", "--data", other.dir, stdin=stream, **OFFLINE)
         self.assertEqual([pin["cid"] for pin in ask(other.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
+
+    def test_a_wrong_backup_path_is_explained(self):
+        p = self.server()
+        series, absent = self.home / "series", self.home / "absent"
+        for _ in range(2):
+            p.cli("store", "backup", str(series), "--keep", "2")
+        for path, code, text in (
+            (series, 1, f"the newest is {max(series.glob('pinfold-*'))}"),
+            (absent, 1, f"pinfold: cannot open {absent}: No such file"),
+            ("", 2, "name a backup"),
+        ):
+            with self.subTest(text):
+                self.assertIn(text, p.cli("store", "restore", str(path), "--dry-run", code=code, **OFFLINE).stderr)
+
+    def test_a_dry_run_reports_records_that_disagree(self):
+        p = self.server()
+        backup, data = self.home / "backup", ("--data", str(self.home / "other"))
+        p.cli("store", "backup", str(backup))
+        empty_table(backup, "owner_pins")
+        said = p.cli("store", "restore", str(backup), "--dry-run", code=1, **OFFLINE).stderr
+        self.assertIn("needs `pinfold store check --repair`", said)
+        p.cli("store", "restore", str(backup), *data, **OFFLINE)
+        p.cli("store", "check", "--repair", *data, **OFFLINE)
+        p.cli("store", "check", *data, **OFFLINE)
 
     def test_a_dry_run_refuses_a_cut_archive_and_replaces_nothing(self):
         p = self.server()

@@ -22,10 +22,6 @@
 #define STALL_S     300 /* a server may need long for its checkpoint */
 #define REFUSAL_MAX 65536
 #define KEEP_MAX    100000
-#define DIGITS_2    "[0-9][0-9]"
-#define DATED                                                                         \
-	"pinfold-" DIGITS_2 DIGITS_2 DIGITS_2 "-" DIGITS_2 DIGITS_2 DIGITS_2 DIGITS_2 \
-	"T" DIGITS_2 DIGITS_2 DIGITS_2 "Z"
 
 struct transfer {
 	struct client client;   /* the source, if it is a server */
@@ -225,24 +221,13 @@ static enum exit_code open_source(struct invocation *in, struct transfer *t)
 
 /* ---- a series of backups ---- */
 
-/* Oldest first.  False if there is none. */
-static bool find_series(const char *parent, struct arena *mem, glob_t *found)
-{
-	CLEANUP(buf_free) struct buf pattern = { 0 };
-
-	for (const char *c = parent; *c; c++)
-		buf_printf(&pattern, *c == '/' ? "%c" : "\\%c", *c);
-	return glob(arena_printf(mem, "%.*s/" DATED, SLICE_FMT(buf_slice(&pattern))), GLOB_ONLYDIR,
-		    NULL, found) == 0;
-}
-
 /* The serial number keeps the order when the clock is wrong. */
 static const char *dated_name(const char *parent, struct arena *mem)
 {
 	unsigned long last = 0;
 	glob_t found;
 
-	if (find_series(parent, mem, &found)) {
+	if (backup_find_series(parent, mem, &found)) {
 		last = strtoul(strrchr(found.gl_pathv[found.gl_pathc - 1], '/') +
 				       strlen("/pinfold-"),
 			       NULL, 10);
@@ -284,7 +269,7 @@ static bool check_series(const char *parent, const char *id, struct arena *mem, 
 	struct err why, denied = { 0 };
 	glob_t found;
 
-	if (!find_series(parent, mem, &found))
+	if (!backup_find_series(parent, mem, &found))
 		return true;
 	for (size_t i = found.gl_pathc; i > 0 && !newest; i--) {
 		newest = id_of_backup(found.gl_pathv[i - 1], mem, &why);
@@ -327,7 +312,7 @@ static void remove_oldest(const char *parent, const char *newest, const char *id
 	glob_t found;
 	size_t surplus;
 
-	if (!find_series(parent, mem, &found))
+	if (!backup_find_series(parent, mem, &found))
 		return;
 	surplus = found.gl_pathc > keep ? found.gl_pathc - keep : 0;
 	for (size_t i = 0; surplus > 0; i++) {

@@ -62,16 +62,32 @@ static bool unpack(void *file, const char *part, int fd, struct err *err)
 	return ok && backup_receiver_end(receiver, err) && check_backup(part, err);
 }
 
-static bool restore_local(const char *backup, const char *path, struct err *err)
+/* The operator chooses, because the newest backup may already contain the mistake to undo. */
+static bool check_not_series(const char *dir, struct arena *mem, struct err *err)
+{
+	const char *newest;
+	glob_t found;
+
+	if (!backup_find_series(dir, mem, &found))
+		return true;
+	newest = arena_printf(mem, "%s", found.gl_pathv[found.gl_pathc - 1]);
+	globfree(&found);
+	return err_set(
+		err, ERR_INVALID,
+		"that directory holds a series of backups, so name one of them; the newest is %s",
+		newest);
+}
+
+static bool restore_local(const char *backup, const char *path, struct arena *mem, struct err *err)
 {
 	const bool from_stdin = strcmp(backup, "-") == 0;
 	struct stat st;
 	FILE *file;
 	bool ok;
 
-	if (!from_stdin && (stat(backup, &st) != 0 || S_ISDIR(st.st_mode)))
-		return check_backup(backup, err) && offline_make_parent(path, err) &&
-		       copy_dir(backup, path, mark, err);
+	if (!from_stdin && stat(backup, &st) == 0 && S_ISDIR(st.st_mode))
+		return check_not_series(backup, mem, err) && check_backup(backup, err) &&
+		       offline_make_parent(path, err) && copy_dir(backup, path, mark, err);
 	file = from_stdin ? stdin : fopen(backup, "re");
 	if (!file)
 		return err_set(err, ERR_INVALID, "cannot open %s: %s", backup, strerror(errno));
@@ -102,7 +118,7 @@ static bool restore(struct restore_source *from, const char *path, struct arena 
 	struct sealed_backups list;
 
 	if (!from->offsite)
-		return restore_local(from->name, path, err);
+		return restore_local(from->name, path, mem, err);
 	if (!offsite_source_backups(from->offsite, mem, &list, err) ||
 	    !offline_make_parent(path, err))
 		return false;
@@ -336,7 +352,7 @@ enum exit_code cmd_store_restore(struct invocation *in)
 		if (code)
 			return code;
 		from.offsite = &offsite;
-	} else if (!argument) {
+	} else if (!argument || !*argument) {
 		return usage_error(in, "name a backup, or add --from-offsite");
 	}
 	return is_given(in, "dry-run") ? rehearse(in, &from) : restore_store(in, &from);
