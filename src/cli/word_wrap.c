@@ -5,6 +5,13 @@
 #include "base/alloc.h"
 #include "cli/table.h"
 
+#ifdef __has_feature /* the sanitized builds use Clang */
+#if __has_feature(address_sanitizer)
+#include <sanitizer/lsan_interface.h>
+#define CHECKS_LEAKS
+#endif
+#endif
+
 static size_t word_length(struct slice text)
 {
 	size_t n = 0;
@@ -97,6 +104,9 @@ void word_wrap_stderr(void)
 	if (width == 0)
 		return;
 	s = xmalloc(sizeof(*s)); /* the stream keeps it until the process ends */
+#ifdef CHECKS_LEAKS
+	__lsan_ignore_object(s); /* LeakSanitizer does not see the cookie of a stream */
+#endif
 	*s = (struct wrapped_stream){ .to = stderr, .wrap.width = width };
 	wrapped = fopencookie(s, "w", (cookie_io_functions_t){ .write = write_wrapped });
 	if (!wrapped)
