@@ -64,6 +64,9 @@ class Isolated(Publishing):
         self.serve()
         said = self.run_publish(self.site("two"), "--copies", "2", "--timeout", "1ms", code=1).stderr
         self.assertIn("warning: No node can take 1 of the requested copies", said)
+        cancelled = self.run_publish("--rollback")
+        self.assertEqual(cancelled.stdout, "")
+        self.assertIn("serves nothing", cancelled.stderr)
 
     def test_a_node_that_reaches_nobody_has_announced_nothing(self):
         p = self.serve()

@@ -226,7 +226,7 @@ static enum exit_code verify(struct client *client, const char *name, int64_t un
 		const uint64_t read = count(deep, "bytes"), used = count(peer, "used_bytes");
 
 		if (deep) /* blocks that copies share are read for each */
-			progress_show_bytes(&progress, read, read < used ? used : 0);
+			progress_show_hashed(&progress, read, read < used ? used : 0);
 		poll(NULL, 0, POLL_MS);
 		json_decref(peer);
 		peer = NULL;

@@ -138,6 +138,8 @@ static void print_site(const struct publish *p)
 {
 	if (p->client->json)
 		print_json(p->after);
+	else if (is_given(p->in, "rollback") && served_number(p->after) == 0)
+		say_done(p->in, "The site serves nothing until a version is published.");
 	else
 		puts(text_of(p, json_object_get(p->after, "site"), "url"));
 	(void)fflush(stdout);

@@ -83,11 +83,9 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 	(void)fprintf(stderr, "Node %s has the last copy of %s%s.", peer, cursor ? "at least " : "",
 		      counted(n, "pin").text);
 	if (!list && (n > 0 || cursor))
-		(void)fprintf(stderr,
-			      " They fail unless an off-site copy or somebody else provides their "
-			      "content. List them "
-			      "with `pinfold node rm %s --lost --dry-run`.",
-			      peer);
+		(void)fputs(" They fail unless an off-site copy or somebody else provides their "
+			    "content. List them with `pinfold pin ls --lost --all-owners`.",
+			    stderr);
 	(void)fputc('\n', stderr);
 	return EXIT_DONE;
 }
