@@ -41,7 +41,9 @@ class Released(servers.Story):
                 backup = self.unpack(release).dir / "store"
                 before = {file.name: file.read_bytes() for file in backup.iterdir()}
                 p = release.server(self.dir / "restored" / release.commit, "rocksdb")
-                p.cli("store", "restore", str(backup), "--data", str(p.dir), key=False, PINFOLD_SERVER=None)
+                restore = ("store", "restore", str(backup), "--data", str(p.dir))
+                self.assertIn("can be restored.", p.cli(*restore, "--dry-run", key=False, PINFOLD_SERVER=None).stderr)
+                p.cli(*restore, key=False, PINFOLD_SERVER=None)
                 self.assertEqual({file.name: file.read_bytes() for file in backup.iterdir()}, before)
                 self.addCleanup(p.start().stop)
                 release.assert_same_replies(self, p, "rocksdb", restored=True)
