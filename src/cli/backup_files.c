@@ -34,12 +34,11 @@ bool backup_read_whole(const char *dir, struct err *err)
 void backup_print_result(const struct invocation *in, const char *store, const char *backup,
 			 const char *old_store)
 {
+	const bool is_path = strcmp(backup, "-") != 0 && !is_given(in, "from-offsite");
 	CLEANUP(json)
-	json_t *result = json_pack("{ss ss ss*}", "store", store, "backup",
-				   strcmp(backup, "-") != 0 && !is_given(in, "from-offsite")
-					   ? dir_absolute(backup, in->mem)
-					   : backup,
-				   "old_store", old_store);
+	json_t *result = json_pack("{so so so*}", "store", path_json(store), "backup",
+				   path_json(is_path ? dir_absolute(backup, in->mem) : backup),
+				   "old_store", path_json(old_store));
 
 	if (is_given(in, "json"))
 		print_json(result);

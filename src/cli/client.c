@@ -14,6 +14,7 @@
 #include "http_client/transport.h"
 #include "kubo/kubo.h"
 #include "model/duration.h"
+#include "json/json_writer.h"
 
 #define CONNECT_TIMEOUT_S 5
 #define REPLY_MAX         (64 << 20)
@@ -510,6 +511,17 @@ const char *member_range(struct arena *mem, const json_t *object, const char *na
 	if (!strcmp(max, "-1"))
 		return "all";
 	return strcmp(min, max) != 0 ? arena_printf(mem, "%s-%s", min, max) : max;
+}
+
+json_t *path_json(const char *path)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct json_writer writer = json_writer(&text);
+
+	if (!path)
+		return NULL;
+	json_cstr(&writer, path);
+	return json_loadb((const char *)text.ptr, text.len, JSON_DECODE_ANY, NULL);
 }
 
 void print_json(const json_t *value)

@@ -138,6 +138,9 @@ const char *member_list(struct arena *mem, const json_t *object, const char *nam
 /* {"min":2,"max":3} as people write it: 2-3, 2, all; "" if it is not there. */
 const char *member_range(struct arena *mem, const json_t *object, const char *name);
 
+/* A new JSON string for a file name, with U+FFFD for each byte that is not UTF-8.  NULL stays NULL. */
+json_t *path_json(const char *path);
+
 /* One document on a line. */
 void print_json(const json_t *value);
 

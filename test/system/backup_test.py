@@ -84,6 +84,13 @@ class Backups(servers.Story):
             with self.subTest(text):
                 self.assertIn(text, p.cli("store", "restore", str(path), "--dry-run", code=code, **OFFLINE).stderr)
 
+    def test_json_reports_a_path_that_is_not_utf8(self):
+        p, backup = self.server(), bytes(self.home) + b"/caf\xe9"
+        for args in (["backup"], ["restore", "--dry-run"], ["restore", "--data", backup + b"-data"]):
+            with self.subTest(args):
+                result = json.loads(pipe(p, "store", *args, backup, "--json").stdout)
+                self.assertEqual(result["backup"], f"{self.home}/caf\ufffd")
+
     def test_a_dry_run_reports_records_that_disagree(self):
         p = self.server()
         backup, data = self.home / "backup", ("--data", str(self.home / "other"))

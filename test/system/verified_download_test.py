@@ -227,6 +227,10 @@ class Trees(Downloads):
         (top,) = dest.iterdir()
         return top
 
+    def test_json_reports_a_destination_that_is_not_utf8(self):
+        pin, dest = self.add(self.tree({"a": b"saved"}), "-r"), self.fresh()
+        self.assertEqual(json.loads(self.fetch(pin, f"{dest}\udce9").stdout)["path"], f"{dest}\ufffd")
+
     def test_repeated_blocks_come_back_in_one_request(self):
         twin = os.urandom(600_000)
         files = {"zeros": bytes(3_000_001), "a/twin": twin, "b/twin": twin, "b/more": twin + twin, "z": b"last"}

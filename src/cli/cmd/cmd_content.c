@@ -88,7 +88,7 @@ static void report_saved(struct saving *saving, const char *dest)
 	struct arena *mem = client->in->mem;
 	CLEANUP(json) json_t *result = json_object();
 
-	json_object_set_new(result, "path", json_string(dest));
+	json_object_set_new(result, "path", path_json(dest));
 	json_object_set_new(result, "files", json_integer((json_int_t)saving->files));
 	json_object_set_new(result, "bytes", json_integer((json_int_t)saving->receiver.bytes));
 	json_object_set_new(result, "skipped", json_integer((json_int_t)saving->left_out));
@@ -217,7 +217,7 @@ enum exit_code cmd_ls(struct invocation *in)
 	if (!strcmp(member(in->mem, s.stat, "type", ""), "directory")) {
 		code = content_entries(&(struct receiver){ &s.client }, s.id, s.path, add_row, &l);
 	} else {
-		json_object_set_new(s.stat, "name", json_string(source_name(&s, in->mem)));
+		json_object_set_new(s.stat, "name", path_json(source_name(&s, in->mem)));
 		code = add_row(&l, s.stat);
 	}
 	if (l.n > 0)

@@ -302,9 +302,9 @@ static void print_rehearsal(const struct invocation *in, const struct restore_so
 			    const struct store_summary *summary)
 {
 	CLEANUP(json)
-	json_t *result = json_pack("{ss ss sI sI}", "backup", from->name, "store_id", summary->id,
-				   "pins", (json_int_t)summary->pins, "damaged_backups",
-				   (json_int_t)from->n_damaged);
+	json_t *result = json_pack("{so ss sI sI}", "backup", path_json(from->name), "store_id",
+				   summary->id, "pins", (json_int_t)summary->pins,
+				   "damaged_backups", (json_int_t)from->n_damaged);
 
 	if (is_given(in, "json"))
 		print_json(result);
