@@ -44,10 +44,21 @@ static void a_key_of_its_own_never_goes_to_the_saved_server(void **state UNUSED)
 	assert_int_equal(rmdir(dir), 0);
 }
 
+static void a_ca_file_that_cannot_be_saved_is_refused(void **state UNUSED)
+{
+	const struct saved_server server = { .url = SAVED, .ca_file = "/caf\xe9.pem" };
+	struct err err;
+
+	assert_false(saved_login_write("/dev/null/unused", server, "token", &err));
+	assert_int_equal(err.code, ERR_INVALID);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(
-		a_key_of_its_own_never_goes_to_the_saved_server) };
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_key_of_its_own_never_goes_to_the_saved_server),
+		cmocka_unit_test(a_ca_file_that_cannot_be_saved_is_refused),
+	};
 
 	return cmocka_run_group_tests_name("cli/client_open", tests, NULL, NULL);
 }

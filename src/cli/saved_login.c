@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/client.h"
+#include "model/utf8.h"
 
 #define LAST "last" /* the other members are tokens, by URL */
 
@@ -42,6 +43,10 @@ bool saved_login_write(const char *dir, struct saved_server server, const char *
 	bool ok;
 	int fd;
 
+	if (token && server.ca_file && !utf8_check(slice_str(server.ca_file), NULL, err))
+		return err_set(
+			err, ERR_INVALID,
+			"cannot save the login, because the path of the CA file is not UTF-8");
 	json_object_update(logins, old);
 	json_object_del(logins, server.url);
 	if (!strcmp(member(mem, json_object_get(logins, LAST), "server", ""), server.url))
