@@ -11,6 +11,7 @@ import subprocess
 from unittest import mock
 
 import servers
+from cli_terminal_test import open_terminal, read_all
 from distributed import Worker
 from servers import stays, until
 
@@ -103,6 +104,17 @@ class OnKubo(servers.Story):
 
 
 class Repairs:
+    def test_a_deep_check_shows_the_bytes_that_it_has_hashed(self):
+        node = self.nodes[0]
+        p = self.serve([node], worker={"scrub_interval": "0s", "scrub_rate": "100KiB"})
+        for _ in range(3):
+            self.pin(self.file()[1])
+        master, slave = open_terminal()
+        command = [servers.PROGRAM, "node", "verify", node.id, "--deep", "--wait"]
+        with subprocess.Popen(command, env=p.env(), stdout=slave, stderr=slave):
+            os.close(slave)
+            self.assertRegex(read_all(master), r"(?s)MiB hashed.*3 copies intact")
+
     def test_a_deep_check_repairs_each_kind_of_damage(self):
         # Without rounds, because one would follow the repair and show the copies as intact.
         p, node = self.serve(worker={"scrub_interval": "0s"}), self.nodes[1]

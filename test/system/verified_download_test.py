@@ -231,6 +231,13 @@ class Trees(Downloads):
         pin, dest = self.add(self.tree({"a": b"saved"}), "-r"), self.fresh()
         self.assertEqual(json.loads(self.fetch(pin, f"{dest}\udce9").stdout)["path"], f"{dest}\ufffd")
 
+    def test_json_lists_a_file_whose_name_is_not_utf8(self):
+        file = self.add(self.file(b"listed"))["cid"]
+        block = self.local.rpc("block/get", arg=self.directory(("cafX", file))).body
+        (path := self.fresh()).write_bytes(block.replace(b"cafX", b"caf\xe9"))
+        pin = self.pin(self.local.ipfs("block", "put", "--cid-codec=dag-pb", str(path)).strip())
+        self.assertEqual(json.loads(self.p.cli("ls", f"{pin['id']}/caf\udce9", "--json").stdout)["name"], "caf\ufffd")
+
     def test_repeated_blocks_come_back_in_one_request(self):
         twin = os.urandom(600_000)
         files = {"zeros": bytes(3_000_001), "a/twin": twin, "b/twin": twin, "b/more": twin + twin, "z": b"last"}
