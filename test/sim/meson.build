@@ -30,15 +30,15 @@ foreach name : ['two-owners', 'drain', 'silent-loss', 'dead-peer', 'ttl', 'renew
   'lost-node', 'survivor', 'allow-fewer',
   'narrowing', 'neighbours', 'excess']
   test('sim scenario ' + name, pinfold_sim, args: ['--scenario', name, '--count', sanitized ? '1' : '5'],
-    suite: 'sim', timeout: 300)
+    suite: name == 'unfetchable' ? ['sim', 'more'] : ['sim'], timeout: 300)
 endforeach
-# 1,000 seeds, of which `make test` runs the first 100.
-foreach from : [1, 101, 401, 701]
-  share = from == 1 ? 100 : 300
-  seeds = sanitized ? 5 : share
+# 1,000 seeds, of which `make test` runs 30 and `make test-more` 70.
+foreach part : [[1, 30, []], [31, 70, 'more'], [101, 300, 'full'], [401, 300, 'full'], [701, 300, 'full']]
+  from = part[0]
+  seeds = sanitized ? 5 : part[1]
   test('sim from seed @0@'.format(from), pinfold_sim,
     args: ['--from', from.to_string(), '--count', seeds.to_string()],
-    suite: from == 1 ? ['sim'] : ['sim', 'full'], timeout: 900, priority: 10)
+    suite: ['sim', part[2]], timeout: 900, priority: 10)
 endforeach
 test('sim reports a stray below a tombstone', pinfold_sim, args: ['--restore', '--seed', '287'], suite: 'sim',
   timeout: 300)

@@ -29,8 +29,8 @@ foreach t : ['advice', 'grants', 'outage', 'restore', 'schema']
 endforeach
 test('system/readiness', find_program('python3'), args: files('readiness_test.py'),
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'more'], timeout: 300)
-foreach name, classes : {'cql_requests': ['CqlRequests', 'Sweep', 'ManyNodes', 'Model', 'RealClock'], 'cql_requests_one_server': ['OneServer'],
-    'cql_requests_two_servers': ['TwoServers']}
+foreach name, classes : {'cql_requests': ['CqlRequests', 'RealClock'], 'cql_requests_at_scale': ['Sweep', 'ManyNodes', 'Model'],
+    'cql_requests_one_server': ['OneServer'], 'cql_requests_two_servers': ['TwoServers']}
   test('system/' + name, find_program('python3'), args: [files('cql_requests_test.py'), classes],
     depends: [pinfold, fake_kubo_server, add_nodes, sim_clock], env: servers_env, timeout: 300,
     suite: ['system', 'once'] + (name == 'cql_requests' ? [] : ['more']))
