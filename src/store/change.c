@@ -328,6 +328,7 @@ void derived_writes(struct changing *c, const struct derived *d, struct write_li
 				  .writer = (uint16_t)c->store->options.instance,
 				  .cluster = !store_serial(c->store),
 				  .keeps_shares = d->keeps_shares,
+				  .may_be_listed = d->may_be_listed,
 				  .claims = c->claims };
 
 	for (size_t k = 0; k < d->is.n_requests; k++)

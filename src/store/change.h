@@ -105,6 +105,7 @@ struct derived { /* the step from one view of a CID to the next */
 	uint64_t version;
 	bool anew;                 /* as of a derivation */
 	bool keeps_shares;         /* likewise */
+	bool may_be_listed;        /* likewise */
 	bool creates;              /* the change only adds requests, so the others' rows stay */
 	struct row_wanted *stored; /* of each request; table TABLE_COUNT: it stays as it is */
 	enum touch *touch;

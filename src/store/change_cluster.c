@@ -9,6 +9,7 @@
 #include <assert.h>
 
 #include "store/change.h"
+#include "store/damage_index.h"
 #include "store/shares.h"
 #include "store/upgrade_state.h"
 #include "store/usage_writes.h"
@@ -222,6 +223,7 @@ static bool catch_up(struct changing *c, struct target *t, const struct cid_view
 		d = derived_of(c, t, &was, &is);
 		d.version = t->top;
 		d.anew = true;
+		d.may_be_listed = damage_may_be_listed(&t->view) || damage_may_be_listed(&is);
 		d.keeps_shares =
 			is_ended_twice(&t->change, &is) && store_schema_6_is_gone(c->store);
 		if (!claims_recent(c->store, c->mem, &c->claims, err) ||

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "store/change.h"
+#include "store/damage_index.h"
 #include "store/upgrade_state.h"
 
 #define MEMO_TEXT_MAX 4096            /* bytes */
@@ -105,6 +106,8 @@ const struct deferral *memo_deferral(struct changing *c, const struct target *t,
 		deferral->standing = t->memo->standing;
 	deferral->allowed = !doubted && is_small(&t->view) &&
 			    (t->memo || (!t->owed && memos_count(c->store->memos) < MEMOS_MAX));
+	/* If the memo were dropped, nothing would show that a row of these lists must be deleted. */
+	deferral->allowed &= !damage_may_be_listed(&t->view);
 	return deferral;
 }
 

@@ -47,6 +47,17 @@ bool derive_damage_row(const struct folded_view *view, enum damage_index list,
 	return false;
 }
 
+bool damage_may_be_listed(const struct cid_view *view)
+{
+	for (size_t i = 0; i < view->n_copies; i++) {
+		const struct copy *c = &view->copies[i];
+
+		if (copy_is_lost(c) || copy_is_damaged(c) || copy_check(c) == CHECK_SKIPPED)
+			return true;
+	}
+	return false;
+}
+
 bool store_damage_index(struct store *store, enum damage_index list, struct slice after,
 			size_t limit, struct arena *mem, struct slice_list *out, struct err *err)
 {

@@ -19,6 +19,9 @@ enum damage_index {
 bool derive_damage_row(const struct folded_view *view, enum damage_index list,
 		       struct peer_open *out);
 
+/* Whether a copy, desired or not, has a fault for which the CID may be in a list.  Pure. */
+bool damage_may_be_listed(const struct cid_view *view);
+
 /* The `peer_no` of a list's rows. */
 static inline uint32_t damage_index_peer_no(enum damage_index list)
 {

@@ -397,7 +397,7 @@ static void peer_pin_writes(const struct derivation *d, const struct folded_view
 	}
 }
 
-/* Unlike other rows, these are never deleted on suspicion: nearly every CID would leave tombstones
+/* Unlike other rows, these are not deleted for `anew` alone: nearly every CID would leave tombstones
  * in one place.  The orphan walk removes a row that a crash has left. */
 static void damage_index_writes(const struct derivation *d, const struct folded_view *was,
 				const struct folded_view *is)
@@ -409,7 +409,7 @@ static void damage_index_writes(const struct derivation *d, const struct folded_
 
 		if (listed && (d->anew || !stored))
 			write_row(d, TABLE_PEER_OPEN, WRITE_PUT, &row);
-		else if (!listed && stored)
+		else if (!listed && (stored || d->may_be_listed))
 			write_row(d, TABLE_PEER_OPEN, WRITE_DELETE, &row);
 	}
 }

@@ -101,7 +101,8 @@ struct derivation {
 	bool cluster;    /* leave void expiries to the drop of their hour */
 	bool anew;       /* write unchanged rows again too, and delete what may be there: a row that
 			    was read may yet be overwritten by one that is older */
-	bool keeps_shares; /* of rows that it removes, which a recount then subtracts */
+	bool keeps_shares;  /* of rows that it removes, which a recount then subtracts */
+	bool may_be_listed; /* in damage_index.h, even if neither view says so */
 	struct recount_claims claims;
 };
 

@@ -143,6 +143,106 @@ static void a_store_of_an_earlier_release_gets_the_lists_from_a_repair(void **st
 	assert_int_equal(listed(fx, INDEX_LOST), 1);
 }
 
+/* ---- two servers ---- */
+
+/* A change of the copy on node 1 through a second handle. */
+struct rival {
+	struct fixture *fx;
+	struct slice cid;
+	bool repairs;                       /* it reports a repair; otherwise it removes the copy */
+	bool defers;                        /* if the store allows that */
+	void (*meanwhile)(struct rival *r); /* runs between its read and its write */
+	bool has_decided;
+};
+
+static bool decide_rival(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,
+			 struct cid_change *out, struct err *err UNUSED)
+{
+	struct rival *r = ctx;
+	struct copy *copy = arena_new_of(mem, struct copy);
+	struct wake *wake = arena_new_of(mem, struct wake);
+
+	if (r->has_decided)
+		return true;
+	r->has_decided = true;
+	*copy = view->copies[0];
+	if (r->repairs) {
+		copy->stamp = view->next;
+		copy->state = COPY_PINNED;
+		copy->error = slice_str(copy_check_prefix(CHECK_REPAIRED));
+		*out = (struct cid_change){ .observed = copy, .n_observed = 1 };
+	} else {
+		copy->gen = view->next;
+		copy->desired = false;
+		*out = (struct cid_change){ .desired = copy, .n_desired = 1 };
+	}
+	if (r->defers && view->deferral && view->deferral->allowed) {
+		wake->due_at = now_us + US_PER_H;
+		out->keep = wake;
+		out->defer_us = US_PER_S;
+	}
+	if (r->meanwhile && !r->fx->backend->ops->lock)
+		r->meanwhile(r);
+	return true;
+}
+
+static void assert_rival_empties_the_lists(struct rival r)
+{
+	struct fixture *fx = r.fx;
+	const struct store_options options = { .instance = 7,
+					       .clock = &fx->clock.base,
+					       .rand = &fx->rand };
+	struct failing_store shared;
+	struct store *store;
+	struct err err;
+	void *ctx = &r;
+
+	if (r.meanwhile && fx->backend->ops->lock) /* both handles share that lock */
+		r.meanwhile(&r);
+	failing_store_init(&shared, fx->backend);
+	MUST(store_open(&shared.base, &options, &store, &err));
+	store_remember_changes(store);
+	MUST(store_change(store, &r.cid, &ctx, 1, decide_rival, fx->mem, &err));
+	store_close(store);
+	assert_int_equal(listed(fx, INDEX_LOST) + listed(fx, INDEX_DAMAGED), 0);
+}
+
+static void add_pin(struct rival *r)
+{
+	create_pin(r->fx, r->cid, &(struct wish){ .owner = "b" });
+}
+
+static void report_damage(struct rival *r)
+{
+	report(r->fx, r->cid, 1, CHECK_DAMAGED);
+}
+
+static void a_repair_beside_a_new_pin_empties_the_lists(void **state)
+{
+	struct rival r = { .fx = *state, .repairs = true, .meanwhile = add_pin };
+
+	r.cid = pin_on(r.fx, 0, "a", 2);
+	report_damage(&r);
+	assert_rival_empties_the_lists(r);
+}
+
+static void a_removal_beside_a_report_of_damage_empties_the_lists(void **state)
+{
+	struct rival r = { .fx = *state, .meanwhile = report_damage };
+
+	r.cid = pin_on(r.fx, 0, "a", 1);
+	assert_rival_empties_the_lists(r);
+}
+
+static void the_removal_of_a_listed_copy_is_not_deferred(void **state)
+{
+	struct rival r = { .fx = *state, .defers = true };
+
+	r.cid = pin_on(r.fx, 0, "a", 1);
+	report(r.fx, r.cid, 1, CHECK_SKIPPED);
+	assert_rival_empties_the_lists(r);
+}
+
 /* ---- the attention list ---- */
 
 /* For each node: U is up, D is reported as down, and S is silent. */
@@ -263,6 +363,9 @@ int main(int argc, char **argv)
 		CASE(a_cid_is_listed_while_it_is_lost_or_damaged),
 		CASE(the_filter_finds_the_lost_pins_of_one_owner_and_of_all),
 		CASE(a_store_of_an_earlier_release_gets_the_lists_from_a_repair),
+		CASE(a_repair_beside_a_new_pin_empties_the_lists),
+		CASE(a_removal_beside_a_report_of_damage_empties_the_lists),
+		CASE(the_removal_of_a_listed_copy_is_not_deferred),
 		CASE(a_backlog_neither_hides_a_lost_pin_nor_adds_a_read),
 		CASE(silence_counts_only_from_the_start_of_the_server),
 		CASE(every_pin_on_the_down_nodes_is_counted_once),
