@@ -33,6 +33,10 @@ bool store_damage_index(struct store *store, enum damage_index list, struct slic
 			size_t limit, struct arena *mem, struct slice_list *out,
 			struct err *err) MUST_CHECK;
 
+/* Removes a CID from a list, unless it belongs there by now. */
+bool store_damage_index_prune(struct store *store, enum damage_index list, struct slice cid,
+			      struct err *err) MUST_CHECK;
+
 /* False if the row alone shows that the pin is not lost. */
 static inline bool row_may_be_lost(const struct owner_pin *row)
 {

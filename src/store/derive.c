@@ -398,7 +398,7 @@ static void peer_pin_writes(const struct derivation *d, const struct folded_view
 }
 
 /* Unlike other rows, these are not deleted for `anew` alone: nearly every CID would leave tombstones
- * in one place.  The orphan walk removes a row that a crash has left. */
+ * in one place.  store_damage_index_prune() removes a row that a crash has left. */
 static void damage_index_writes(const struct derivation *d, const struct folded_view *was,
 				const struct folded_view *is)
 {

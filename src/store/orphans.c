@@ -129,20 +129,17 @@ struct slice orphan_cid(size_t i, const void *row)
 }
 
 /* `row` is as it is stored now. */
-static bool remove_orphan(struct store *store, enum table table, const void *row,
-			  const struct view_wanted *of, struct err *err)
+static bool remove_orphan(struct store *store, enum table table, const void *row, uint64_t version,
+			  struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct write_list out = { .mem = mem };
 	struct derivation how = { .out = &out, .writer = (uint16_t)store->options.instance };
 	const struct owner_pin *pin = table == TABLE_OWNER_PINS ? row : NULL;
 
-	if (!store_serial(store) &&
-	    !raise_floors(store, of, 1, clock_wall_us(store->options.clock), err))
-		return false;
 	if (pin && !claims_recent(store, mem, &how.claims, err))
 		return false;
-	how.version = view_version(of->view);
+	how.version = version;
 	write_list_add(&out, (struct store_write){ .table = table,
 						   .kind = WRITE_DELETE,
 						   .version = how.version,
@@ -175,8 +172,9 @@ static bool read_causes(struct store *store, size_t i, const void *const *rows, 
 	return store_rows_wanted(store, pins, n, mem, err);
 }
 
+/* Sets stored[k] to the stored row if it is an orphan, and otherwise to NULL. */
 static bool judge(struct store *store, size_t i, const void *const *rows, size_t n,
-		  const struct view_wanted *views, bool remove, bool *orphan, struct arena *mem,
+		  const struct view_wanted *views, const void **stored, struct arena *mem,
 		  struct err *err)
 {
 	struct row_wanted *pins = arena_new_array(mem, struct row_wanted, n);
@@ -186,20 +184,33 @@ static bool judge(struct store *store, size_t i, const void *const *rows, size_t
 	for (size_t k = 0; k < n; k++) {
 		struct folded_view folded = view_fold(views[k].view, views[k].bucket, mem);
 		const struct explain e = { store, &folded, pins[k].row, mem };
-		const void *stored;
 
+		stored[k] = NULL;
 		if (derived[i].explains(&e, rows[k]))
 			continue;
 		/* The row was listed earlier, and a change may have deleted it since. */
-		if (!store_row(store, derived[i].table, rows[k], mem, &stored, err))
+		if (!store_row(store, derived[i].table, rows[k], mem, &stored[k], err))
 			return false;
-		if (!stored)
-			continue;
-		if (remove && !remove_orphan(store, derived[i].table, stored, &views[k], err))
-			return false;
-		orphan[k] = true;
 	}
 	return true;
+}
+
+/* On a cluster the row is judged again after the floor is raised.  A concurrent change that needs the row
+ * is then either seen here, or sees the floor and writes the row above the deletion. */
+static bool remove_if_still_orphan(struct store *store, size_t i, const struct view_wanted *of,
+				   const void **stored, struct arena *mem, struct err *err)
+{
+	const void *row = *stored;
+	uint64_t version = view_version(of->view);
+
+	if (!store_serial(store)) {
+		if (!raise_floors(store, of, 1, clock_wall_us(store->options.clock), err))
+			return false;
+		version = of->view->floor;
+		if (!judge(store, i, &row, 1, of, stored, mem, err))
+			return false;
+	}
+	return !*stored || remove_orphan(store, derived[i].table, *stored, version, err);
 }
 
 static bool judge_held(struct store *store, size_t i, const void *const *rows, size_t n,
@@ -208,6 +219,7 @@ static bool judge_held(struct store *store, size_t i, const void *const *rows, s
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct view_wanted *views = arena_new_array(mem, struct view_wanted, n);
 	uint32_t *buckets = arena_new_array(mem, uint32_t, n);
+	const void **stored = arena_new_array(mem, const void *, n);
 	bool ok;
 
 	for (size_t k = 0; k < n; k++) {
@@ -219,7 +231,12 @@ static bool judge_held(struct store *store, size_t i, const void *const *rows, s
 		orphan[k] = false;
 	}
 	store_hold(store, buckets, n);
-	ok = judge(store, i, rows, n, views, remove, orphan, mem, err);
+	ok = judge(store, i, rows, n, views, stored, mem, err);
+	for (size_t k = 0; k < n && ok; k++) {
+		if (remove && stored[k])
+			ok = remove_if_still_orphan(store, i, &views[k], &stored[k], mem, err);
+		orphan[k] = ok && stored[k];
+	}
 	store_let_go(store, buckets, n);
 	return ok;
 }
@@ -239,6 +256,19 @@ bool orphans_judge(struct store *store, size_t i, const void *const *rows, size_
 			orphan[k] = false;
 	}
 	return ok;
+}
+
+bool store_damage_index_prune(struct store *store, enum damage_index list, struct slice cid,
+			      struct err *err)
+{
+	const struct peer_open key = { .peer_no = damage_index_peer_no(list), .cid = cid };
+	const void *row = &key;
+	size_t i = 0;
+	bool removed;
+
+	while (derived[i].table != TABLE_PEER_OPEN)
+		i++;
+	return orphans_judge(store, i, &row, 1, true, &removed, err);
 }
 
 /* ---- a walk ------------------------------------------------------------------------------ */

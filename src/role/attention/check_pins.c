@@ -1,4 +1,5 @@
 /* The checks that find pins at risk.  Each reads only CIDs that an index or a down node points to. */
+#include "base/jobs.h"
 #include "model/revision.h"
 #include "model/unfinished.h"
 #include "role/attention/check.h"
@@ -58,11 +59,10 @@ static void add_pin(struct check_step *step, enum attention_code code, const str
 typedef void judge_fn(struct check_step *step, const struct cid_pins *pins,
 		      const struct request *r);
 
-/* Calls `judge` for each live request of these CIDs, and for their kept content. */
-static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn *judge,
-		       struct err *err)
+/* Reads these CIDs into `views`, and calls `judge` for each live request and for kept content. */
+static bool judge_views(struct check_step *step, struct slice_list cids, struct cid_view *views,
+			judge_fn *judge, struct err *err)
 {
-	struct cid_view *views = arena_new_array(step->mem, struct cid_view, cids.n);
 	struct peer_zones zones;
 
 	if (cids.n == 0)
@@ -90,6 +90,13 @@ static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn
 	return true;
 }
 
+static bool judge_cids(struct check_step *step, struct slice_list cids, judge_fn *judge,
+		       struct err *err)
+{
+	return judge_views(step, cids, arena_new_array(step->mem, struct cid_view, cids.n), judge,
+			   err);
+}
+
 /* An entry of lost+found is nobody's content yet, and has an item of its own. */
 static enum pin_risk risk_in(const struct check_step *step, const struct cid_pins *pins,
 			     const struct request *r)
@@ -100,16 +107,48 @@ static enum pin_risk risk_in(const struct check_step *step, const struct cid_pin
 
 /* ---- lost and damaged ---- */
 
+#define PRUNED_MAX     16 /* rows of one page, because a reader may be waiting */
+#define PRUNE_REQUESTS 12 /* an estimate, for one row */
+
+/* A crash or an earlier release can leave a sound CID in a list.  A failure to remove it does not fail
+ * the check, which must work on a store that refuses writes. */
+static void prune_list(struct check_step *step, enum damage_index list,
+		       const struct cid_view *views, size_t n)
+{
+	const struct job_run run = { .job = "cleanup of the damage index", .keep_us = US_PER_MIN };
+	struct store *store = step->docs.store;
+
+	for (size_t i = 0, pruned = 0; i < n && pruned < PRUNED_MAX; i++) {
+		const struct slice cid = views[i].cid;
+		const struct folded_view folded =
+			view_fold(&views[i], store_bucket(store, cid), step->mem);
+		struct peer_open row;
+		struct err err;
+
+		if (derive_damage_row(&folded, list, &row))
+			continue;
+		pruned++;
+		step->reads += PRUNE_REQUESTS;
+		if (!jobs_report(store_jobs(store), run,
+				 store_damage_index_prune(store, list, cid, &err), &err))
+			return;
+	}
+}
+
 static bool judge_list(struct check_step *step, enum damage_index list, judge_fn *judge,
 		       struct err *err)
 {
+	struct cid_view *views;
 	struct slice_list cids;
 
 	step->reads++;
 	if (!store_damage_index(step->docs.store, list, buf_slice(&step->cursor->after), step->page,
-				step->mem, &cids, err) ||
-	    !judge_cids(step, cids, judge, err))
+				step->mem, &cids, err))
 		return false;
+	views = arena_new_array(step->mem, struct cid_view, cids.n);
+	if (!judge_views(step, cids, views, judge, err))
+		return false;
+	prune_list(step, list, views, cids.n);
 	if (cids.n == step->page)
 		check_continue_after(step, cids.at[cids.n - 1]);
 	return true;

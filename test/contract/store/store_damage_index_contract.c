@@ -186,12 +186,22 @@ static bool decide_rival(void *ctx, const struct cid_view *view, int64_t now_us,
 	return true;
 }
 
-static void assert_rival_empties_the_lists(struct rival r)
+static struct store *open_second_handle(struct fixture *fx, struct failing_store *through)
 {
-	struct fixture *fx = r.fx;
 	const struct store_options options = { .instance = 7,
 					       .clock = &fx->clock.base,
 					       .rand = &fx->rand };
+	struct store *store;
+	struct err err;
+
+	failing_store_init(through, fx->backend);
+	MUST(store_open(&through->base, &options, &store, &err));
+	return store;
+}
+
+static void assert_rival_empties_the_lists(struct rival r)
+{
+	struct fixture *fx = r.fx;
 	struct failing_store shared;
 	struct store *store;
 	struct err err;
@@ -199,8 +209,7 @@ static void assert_rival_empties_the_lists(struct rival r)
 
 	if (r.meanwhile && fx->backend->ops->lock) /* both handles share that lock */
 		r.meanwhile(&r);
-	failing_store_init(&shared, fx->backend);
-	MUST(store_open(&shared.base, &options, &store, &err));
+	store = open_second_handle(fx, &shared);
 	store_remember_changes(store);
 	MUST(store_change(store, &r.cid, &ctx, 1, decide_rival, fx->mem, &err));
 	store_close(store);
@@ -356,6 +365,98 @@ static void silence_counts_only_from_the_start_of_the_server(void **state)
 		item_of(attention_read(a, NONE, fx->mem), ATTENTION_PINS_UNAVAILABLE).count, 1);
 }
 
+/* ---- stale rows ---- */
+
+/* As after a crash between a repair and its derived rows, or after a repair by release 0.4.0. */
+static void leave_stale_rows(struct fixture *fx, struct slice cid)
+{
+	struct err err;
+
+	for (enum damage_index list = 0; list < DAMAGE_INDEXES; list++) {
+		const struct peer_open row = { .peer_no = damage_index_peer_no(list), .cid = cid };
+		const struct store_write write = { .table = TABLE_PEER_OPEN,
+						   .kind = WRITE_PUT,
+						   .version = (uint64_t)fx->clock.now_us,
+						   .row = &row };
+
+		MUST(fx->backend->ops->write(fx->backend, &write, 1, &err));
+	}
+	fx->clock.now_us += US_PER_S;
+}
+
+static void the_attention_list_removes_stale_rows_a_few_at_a_time(void **state)
+{
+	struct fixture *fx = *state;
+	CLEANUP(attention_free) struct attention *a = attention_of(fx, fx->store);
+
+	report(fx, pin_on(fx, 0, "a", 1), 1, CHECK_DAMAGED);
+	leave_stale_rows(fx, pin_on(fx, 1, "a", 1));
+	for (unsigned i = 2; i < 20; i++) /* nothing else is left of these CIDs */
+		leave_stale_rows(fx, cid_no(fx, i));
+	attention_step(a);
+	assert_in_range(listed(fx, INDEX_LOST), 2, 19);
+	fx->clock.now_us += 10 * US_PER_S;
+	attention_step(a);
+	assert_int_equal(listed(fx, INDEX_LOST), 1);
+	assert_int_equal(listed(fx, INDEX_DAMAGED), 1);
+	assert_sound(fx);
+}
+
+static void a_stale_row_in_a_full_store_hides_no_lost_pin(void **state)
+{
+	struct fixture *fx = *state;
+	struct failing_store full;
+	CLEANUP(store_close) struct store *store = open_second_handle(fx, &full);
+	CLEANUP(attention_free) struct attention *a = attention_of(fx, store);
+	struct attention_list list;
+
+	lose(fx, pin_on(fx, 0, "a", 1), 1);
+	leave_stale_rows(fx, pin_on(fx, 1, "a", 1));
+	full.no_room = true;
+	list = attention_read(a, NONE, fx->mem);
+	assert_true(list.complete);
+	assert_int_equal(item_of(list, ATTENTION_PINS_LOST).count, 1);
+	assert_int_equal(listed(fx, INDEX_LOST), 2);
+	full.no_room = false;
+	assert_true(attention_read(a, NONE, fx->mem).complete);
+	assert_int_equal(listed(fx, INDEX_LOST), 1);
+}
+
+struct late_loss {
+	struct fixture *fx;
+	struct slice cid;
+	bool has_happened;
+};
+
+static void lose_before_read(void *ctx, enum table table)
+{
+	struct late_loss *loss = ctx;
+
+	if (table != TABLE_PEER_OPEN || loss->has_happened)
+		return;
+	loss->has_happened = true;
+	lose(loss->fx, loss->cid, 1);
+	loss->fx->clock.now_us += US_PER_S;
+}
+
+static void a_loss_during_the_removal_of_a_stale_row_stays_listed(void **state)
+{
+	struct fixture *fx = *state;
+	struct late_loss loss = { .fx = fx, .cid = pin_on(fx, 0, "a", 1) };
+	struct failing_store shared;
+	CLEANUP(store_close) struct store *store = open_second_handle(fx, &shared);
+	struct err err;
+
+	leave_stale_rows(fx, loss.cid);
+	if (fx->backend->ops->lock) /* both handles share that lock */
+		lose_before_read(&loss, TABLE_PEER_OPEN);
+	shared.before_read = lose_before_read;
+	shared.ctx = &loss;
+	MUST(store_damage_index_prune(store, INDEX_LOST, loss.cid, &err));
+	assert_int_equal(lost_pins(fx, "a"), 1);
+	assert_int_equal(listed(fx, INDEX_LOST), 1);
+}
+
 int main(int argc, char **argv)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, fixture_setup, fixture_teardown)
@@ -369,6 +470,9 @@ int main(int argc, char **argv)
 		CASE(a_backlog_neither_hides_a_lost_pin_nor_adds_a_read),
 		CASE(silence_counts_only_from_the_start_of_the_server),
 		CASE(every_pin_on_the_down_nodes_is_counted_once),
+		CASE(the_attention_list_removes_stale_rows_a_few_at_a_time),
+		CASE(a_stale_row_in_a_full_store_hides_no_lost_pin),
+		CASE(a_loss_during_the_removal_of_a_stale_row_stays_listed),
 	};
 
 	return contract_main(argc, argv, tests, ARRAY_LEN(tests));
