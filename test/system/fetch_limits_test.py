@@ -16,6 +16,7 @@ from servers import cid_of, stays, until
 from tenants import FORM, form
 
 MB = 1_000_000
+BAD_TAG = b"\x0f"  # a whole protobuf tag with an invalid wire type, so Kubo's error does not depend on what follows
 
 
 def used(node):
@@ -206,7 +207,7 @@ class Collections(WithProvider):
         self.assertFalse(any(map(self.node.has, arrived)))
 
     def test_an_undecodable_block_costs_only_its_own_pin(self):
-        p, junk = self.serve(self.own), b"\xff" + os.urandom(100)
+        p, junk = self.serve(self.own), BAD_TAG + os.urandom(100)
         _, arrived = self.stalled_pin()
         child = put(self.provider, junk)
         pin = p.pin(put(self.provider, directory_block((0x70, junk)), "dag-pb"))
@@ -216,7 +217,7 @@ class Collections(WithProvider):
         self.assertEqual([self.node.has(cid) for cid in (child, *arrived)], [False, True, True, True])
 
     def test_so_does_one_that_a_missing_block_hides_from_the_fetch(self):
-        p, junk = self.serve(self.own), b"\xff" + os.urandom(100)
+        p, junk = self.serve(self.own), BAD_TAG + os.urandom(100)
         _, arrived = self.stalled_pin()
         pin = p.pin(put(self.provider, directory_block((0x55, os.urandom(9)), (0x70, junk)), "dag-pb"))
         self.hand_over(junk)
