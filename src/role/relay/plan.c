@@ -12,7 +12,8 @@ static bool waits_for_blocks(const struct copy *c, const struct cid_view *view, 
 		return true;
 	if (c->failure == FAILURE_INVALID) /* a worker does not fetch for an entry of lost+found */
 		return relay_demand_of(view, mem).has_entry;
-	if (copy_state(c) == COPY_PINNING) /* a retry keeps the failure of the previous attempt */
+	/* A retry keeps the failure of the previous attempt. */
+	if (copy_status(c).progress == PROGRESS_FETCHING)
 		return true;
 	return c->failure == FAILURE_NONE || c->failure == FAILURE_STALLED;
 }
