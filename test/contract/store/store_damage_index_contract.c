@@ -422,6 +422,24 @@ static void a_stale_row_in_a_full_store_hides_no_lost_pin(void **state)
 	assert_int_equal(listed(fx, INDEX_LOST), 1);
 }
 
+static void a_loss_is_listed_after_a_cleanup_by_a_wrong_clock(void **state)
+{
+	struct fixture *fx = *state;
+	const int64_t errors_us[] = { -365 * US_PER_DAY, 365 * US_PER_DAY };
+	struct err err;
+
+	for (unsigned i = 0; i < ARRAY_LEN(errors_us); i++) {
+		const struct slice cid = pin_on(fx, i, "a", 1);
+
+		leave_stale_rows(fx, cid);
+		fx->clock.now_us += errors_us[i];
+		MUST(store_damage_index_prune(fx->store, INDEX_LOST, cid, &err));
+		fx->clock.now_us -= errors_us[i];
+		lose(fx, cid, 1);
+		assert_int_equal(lost_pins(fx, "a"), i + 1);
+	}
+}
+
 struct late_loss {
 	struct fixture *fx;
 	struct slice cid;
@@ -472,6 +490,7 @@ int main(int argc, char **argv)
 		CASE(every_pin_on_the_down_nodes_is_counted_once),
 		CASE(the_attention_list_removes_stale_rows_a_few_at_a_time),
 		CASE(a_stale_row_in_a_full_store_hides_no_lost_pin),
+		CASE(a_loss_is_listed_after_a_cleanup_by_a_wrong_clock),
 		CASE(a_loss_during_the_removal_of_a_stale_row_stays_listed),
 	};
 
