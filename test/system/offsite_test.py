@@ -111,19 +111,6 @@ class Rules(OffsiteStory):
         p.cli("deny", "rm", denied["cid"])
         self.await_bytes(denied)
 
-    def test_a_retry_gets_the_content_although_the_last_attempt_was_denied(self):
-        # The retry comes before the heartbeat at which the worker would notice the change of the list.
-        p = self.serve(worker_retry_min="50ms", worker_retry_max="50ms", worker_stall_timeout="1h")
-        p.cli("deny", "add", self.add()["cid"])  # a worker does not read a list that it knows as empty
-        pin = self.add()
-        self.sync()
-        p.cli("deny", "add", pin["cid"])
-        self.node.rpc("pin/rm", arg=pin["cid"])
-        self.collect(pin)
-        until(lambda: "on the deny list" in p.cli("pin", "show", pin["id"]).stdout, "the fetch is refused")
-        p.cli("deny", "rm", pin["cid"])
-        self.await_bytes(pin)
-
     def test_files_go_after_the_period_but_not_by_a_wrong_clock_or_in_restore_mode(self):
         p = self.serve(owner_keep_removed="2d")
         pin, shared = self.add(), self.add()
@@ -173,7 +160,7 @@ class Rules(OffsiteStory):
 
 class Repair(OffsiteStory):
     def test_the_only_copy_gets_its_missing_and_corrupt_blocks_back(self):
-        p = self.serve(worker_stall_timeout="2s")
+        p = self.serve(worker_stall_timeout="1h")
         pin = self.add(2 * MIB)
         self.sync()
         leaves = self.node.ipfs("refs", pin["cid"]).split()

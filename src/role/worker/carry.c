@@ -624,6 +624,8 @@ static bool go_on(struct node *node, struct task *t, const struct kubo_done *don
 		partial_fetched(t, done);
 		t->renewed |= t->fetch.has_delivery && done->outcome == KUBO_STALLED;
 	}
+	if (step == TASK_REPAIRING)
+		t->renewed |= t->repair.has_news && done->outcome == KUBO_STALLED;
 	give_back(node, t);
 	if (broke_off(node, t, done) || t->renewed || blocked_by_listing(node, done)) {
 		t->renewed = false;

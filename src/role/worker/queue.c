@@ -109,6 +109,8 @@ static void take_requests(struct node *node, struct task *t, const struct bus_ms
 		node_dial_origins(node, t);
 	} else if (!t->op) {
 		node_queue(node, t);
+	} else if (t->step == TASK_REPAIRING && !t->repair.had_request) {
+		t->repair.has_news = t->repair.had_request = t->damaged;
 	}
 }
 
@@ -120,7 +122,7 @@ static bool has_waited_long(const struct node *node, const struct task *t)
 	return node_mono_us(node) - last_us >= 4 * (last_us - t->started_at);
 }
 
-/* Kubo's pin/add does not notice the blocks that dag/import stores while it waits for them. */
+/* A call that waits for blocks does not notice when Kubo's dag/import stores them. */
 void node_see_delivery(struct node *node, struct task *t, bool is_pinned)
 {
 	if (!t->copy.desired || (!is_pinned && owner_is_lost_found(t->owner)))
@@ -129,6 +131,7 @@ void node_see_delivery(struct node *node, struct task *t, bool is_pinned)
 		t->copy.next_at = 0;
 		node_queue(node, t);
 	}
+	t->repair.has_news = t->damaged;
 	if (!t->op || t->step != TASK_FETCHING)
 		return;
 	t->fetch.has_delivery = true;
@@ -191,6 +194,7 @@ void node_assign(struct node *node, const struct bus_msg *msg)
 	}
 	if (t->op) {
 		t->renewed = true; /* what runs ends first, then the new order is looked at */
+		t->repair.has_news = t->damaged;
 		if (may_take_long(t->step) && !t->copy.desired)
 			kubo_cancel(node->worker->options.kubo, t->op);
 		return;

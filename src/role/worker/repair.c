@@ -106,6 +106,29 @@ bool repair_reads_first(const struct task *t)
 	return t->read_first && t->copy.state != COPY_PINNED;
 }
 
+/* A repair is otherwise silent until it ends.  The status would go on naming the obstacle of the previous
+ * attempt, and the relay would send no blocks. */
+static bool report_resumed(struct node *node, struct task *t, struct err *err)
+{
+	switch (t->copy.failure) {
+	case FAILURE_DENIED: /* those attempts are no reason to replace the copy */
+		t->copy.attempts = 0;
+		t->copy.failing_since = node_wall_us(node);
+		break;
+	case FAILURE_NO_SPACE:
+	case FAILURE_UNREACHABLE:
+	case FAILURE_REFUSED:
+		break;
+	default:
+		return true;
+	}
+	t->copy.failure = FAILURE_OTHER;
+	t->copy.next_at = 0;
+	t->partial.facts.limit = FETCH_LIMIT_NONE;
+	repair_set_error(t, "");
+	return node_report(node, t, COPY_ERROR, err);
+}
+
 bool repair_begin(struct node *node, struct task *t, struct err *err)
 {
 	const struct worker_policy *policy = &node->worker->policy;
@@ -124,6 +147,8 @@ bool repair_begin(struct node *node, struct task *t, struct err *err)
 		node_retry_at(node, t, node_mono_us(node) + policy->retry.min_us);
 		return true;
 	}
+	if (t->damaged && !report_resumed(node, t, err))
+		return false;
 	node_dial_origins(node, t);
 	scrub_target(&t->cid, (enum pin_mode)t->copy.mode, text);
 	if (!node_start(node, t, TASK_REPAIRING,
@@ -135,6 +160,8 @@ bool repair_begin(struct node *node, struct task *t, struct err *err)
 		return false;
 	node->n_repairing++;
 	t->started_at = node_mono_us(node);
+	t->repair = (struct task_repair){ .had_request = t->repair.had_request,
+					  .read_at = t->started_at };
 	return true;
 }
 
@@ -152,6 +179,7 @@ bool repair_done(struct node *node, struct task *t, const struct kubo_done *done
 {
 	char text[CID_TEXT_MAX];
 
+	t->repair.had_request = false;
 	/* Only the last of several breaks in a row comes here, and each may have crashed Kubo. */
 	if (node_trouble(done->outcome)) {
 		if (!t->damaged)

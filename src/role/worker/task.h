@@ -65,6 +65,13 @@ struct task_root {    /* the root block of a copy whose order is not carried out
 	uint64_t size; /* 0: not known */
 };
 
+struct task_repair {
+	bool has_news;    /* since its export began, blocks or origins may have arrived */
+	bool had_request; /* in this attempt; further requests do not prolong it */
+	uint64_t bytes;   /* read so far */
+	int64_t read_at;  /* mono; when `bytes` was last seen to grow */
+};
+
 struct task {
 	struct task *next; /* in its hash slot */
 	struct turn_entry turn;
@@ -94,7 +101,8 @@ struct task {
 	unsigned troubles; /* calls in a row that broke off */
 	bool to_judge;     /* the deny list says something else of it than before: it is probed,
 			    * without a slot, and judged then */
-	bool renewed;      /* the assignment changed while a call was running */
+	struct task_repair repair;
+	bool renewed; /* the assignment changed while a call was running */
 	bool missing; /* the node has lost its pin; it is neither restored nor marked as damaged */
 	bool was_pinned;  /* the store counts it as pinned: report a loss at once */
 	bool lost;        /* the node was found to have lost the pin */

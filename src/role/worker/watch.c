@@ -3,10 +3,11 @@
 #include "planning/deferring.h"
 #include "role/worker/node.h"
 
-#define TELL_US      (300 * US_PER_MS) /* a fetch that lasts so long is reported as running */
-#define LATE_TELL_US (2 * US_PER_MIN)  /* the same, after a long wait */
-#define RESTART_US   (10 * US_PER_S)
-#define LONG_WAIT_US (DEFER_ASSIGNED_US * 2 / 3) /* a report may then miss the short path */
+#define TELL_US         (300 * US_PER_MS) /* a fetch that lasts so long is reported as running */
+#define LATE_TELL_US    (2 * US_PER_MIN)  /* the same, after a long wait */
+#define RESTART_US      (10 * US_PER_S)
+#define REPAIR_STILL_US US_PER_S
+#define LONG_WAIT_US    (DEFER_ASSIGNED_US * 2 / 3) /* a report may then miss the short path */
 
 static void move(struct node *node, struct task *t, bool patient)
 {
@@ -100,6 +101,27 @@ static bool watch_read_back(struct node *node, struct task *t, int64_t now, int6
 	return node_report(node, t, COPY_PINNING, err);
 }
 
+/* Restarts a repair that waits for a block which may have been imported.  It then reads everything
+ * again, so it first stands still for as long as it has read. */
+static void watch_repair(struct node *node, struct task *t, int64_t now, int64_t *due_us)
+{
+	struct task_repair *r = &t->repair;
+	struct kubo_progress progress;
+
+	if (!t->damaged || !kubo_progress(node->worker->options.kubo, t->op, &progress))
+		return;
+	if (progress.bytes != r->bytes)
+		r->read_at = now;
+	r->bytes = progress.bytes;
+	if (now + REPAIR_STILL_US < *due_us)
+		*due_us = now + REPAIR_STILL_US;
+	if (!r->has_news || now - r->read_at < REPAIR_STILL_US + (r->read_at - t->started_at))
+		return;
+	t->renewed = true; /* no failure of its own */
+	kubo_cancel(node->worker->options.kubo, t->op);
+	*due_us = now;
+}
+
 /* Looks at one fetch; *next: when to look again. */
 static bool watch(struct node *node, struct task *t, int64_t now, int64_t *next, struct err *err)
 {
@@ -171,6 +193,8 @@ bool node_watch(struct node *node, int64_t *due_us, struct err *err)
 
 	LIST_FOREACH(t, &node->running, running)
 	{
+		if (t->step == TASK_REPAIRING)
+			watch_repair(node, t, now, &due);
 		if (t->step == TASK_REPAIRING && !watch_read_back(node, t, now, &due, err))
 			return false;
 		if (t->step != TASK_FETCHING)
