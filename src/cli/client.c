@@ -214,8 +214,16 @@ enum exit_code client_call(struct client *client, const char *method, const char
 			   const json_t *body, json_t **reply)
 {
 	char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-	enum exit_code code = client_call_text(client, method, path, text, reply);
+	enum exit_code code;
 
+	if (body && !text) {
+		fputs("pinfold: cannot send the request, because an argument is not valid UTF-8\n",
+		      stderr);
+		if (reply)
+			*reply = NULL;
+		return EXIT_FAILED;
+	}
+	code = client_call_text(client, method, path, text, reply);
 	free(text);
 	return code;
 }

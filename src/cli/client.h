@@ -141,6 +141,13 @@ const char *member_range(struct arena *mem, const json_t *object, const char *na
 /* A new JSON string for a file name, with U+FFFD for each byte that is not UTF-8.  NULL stays NULL. */
 json_t *path_json(const char *path);
 
+/* A new JSON string for a request body.  If the argument is not UTF-8, client_call() refuses the body,
+ * whereas json_string() would return NULL and the member would be left out. */
+static inline json_t *argument_json(const char *argument)
+{
+	return json_string_nocheck(argument);
+}
+
 /* One document on a line. */
 void print_json(const json_t *value);
 

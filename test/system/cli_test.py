@@ -363,6 +363,20 @@ class Pins(Case):
     def last_post(self):
         return next(c for c in reversed(self.fake.calls) if c[0] == "POST")
 
+    def test_an_argument_that_is_not_utf8_is_refused_instead_of_dropped(self):
+        self.run_it("pin", "add", CID)
+        price = "price set p --currency USD --rate"
+        for command in ("pin add @", f"pin update {CID} --cid @", "auth can-i @", "auth can-i pins:write @",
+                        "auth revoke @", "deny add @", "throttle add @ --rate 5 --for 1h", "audit erase @ --yes",
+                        "totp confirm @", "webhook add @", "account set --address @", "payment assign 1 @",
+                        "price set @ --currency USD --rate 1", f"{price} @", f"{price} 1 --tier 1GiB=@",
+                        f"{price} 1 --fill 80=@", "node add unix:/@", f"store backup {self.home.name}/@"):
+            with self.subTest(command):
+                self.fake.calls.clear()
+                args = command.encode().replace(b"@", b"caf\xe9").split()
+                self.assertIn("is not valid UTF-8", self.run_it(*args, code=1).stderr)
+                self.assertEqual([call for call in self.fake.calls if call[0] != "GET"], [])
+
     def test_options_become_members(self):
         self.run_it("pin", "add", CID, "--name", "n", "--tag", "a,b", "--tag", "c", "--meta", "k=v,w=x",
                     "--replicas", "2-3", "--zone", "z", "--peer-tag", "ssd", "--peer-tag", "eu", "--priority", "-5", "--ttl", "30d")

@@ -112,6 +112,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     # ---- routes: /v1/NAME/rest...
 
+    def on_get_store(self, fake, rest, query, body):
+        self.problem(405, "method_not_allowed", "use POST")  # like a release that cannot stream a backup
+
     def on_post_pins(self, fake, rest, query, body):
         if rest:  # retry
             return self.with_pin(fake, rest, lambda p: self.answer(202, p))

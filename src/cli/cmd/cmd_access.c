@@ -53,14 +53,16 @@ enum exit_code cmd_auth_whoami(struct invocation *in)
 
 enum exit_code cmd_auth_can_i(struct invocation *in)
 {
-	CLEANUP(json) json_t *body = json_pack("{ss}", "action", in->args[0]), *reply = NULL;
+	CLEANUP(json)
+	json_t *body = json_pack("{so}", "action", argument_json(in->args[0])),
+	       *reply = NULL;
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *pin = json_object();
 	enum exit_code code = pin_body(in, pin);
 	bool allowed;
 
 	if (in->n_args > 1)
-		json_object_set_new(pin, "cid", json_string(plain_cid(in->args[1], in->mem)));
+		json_object_set_new(pin, "cid", argument_json(plain_cid(in->args[1], in->mem)));
 	if (json_object_size(pin) > 0)
 		json_object_set(body, "pin", pin);
 	if (!code)

@@ -133,8 +133,8 @@ static void set_lines(struct invocation *in, const char *option, const char *nam
 		if (strcmp(in->given[i].name, option) == 0)
 			text = text ? arena_printf(in->mem, "%s\n%s", text, in->given[i].value)
 				    : in->given[i].value;
-	if (text) /* the server refuses null, which stands for text that is not UTF-8 */
-		json_object_update_new(body, json_pack("{so?}", name, json_string(text)));
+	if (text)
+		json_object_set_new(body, name, argument_json(text));
 }
 
 static enum exit_code change(struct invocation *in, struct billing_call call)

@@ -252,7 +252,7 @@ enum exit_code cmd_deny_add(struct invocation *in)
 		enum exit_code code;
 
 		json_object_set_new(body, is_digest(in->args[i]) ? "digest" : "cid",
-				    json_string(plain_cid(in->args[i], in->mem)));
+				    argument_json(plain_cid(in->args[i], in->mem)));
 		code = client_call(&client, "POST", "/v1/deny", body, &reply);
 		if (reply)
 			print_object(&client, reply, deny_columns, ARRAY_LEN(deny_columns));
@@ -297,7 +297,7 @@ enum exit_code cmd_throttle_add(struct invocation *in)
 
 	if (!code && json_object_size(body) < ARRAY_LEN(members))
 		return usage_error(in, "--rate and --for are required, such as --rate 5 --for 1h");
-	json_object_set_new(body, "prefix", json_string(in->args[0]));
+	json_object_set_new(body, "prefix", argument_json(in->args[0]));
 	if (!code)
 		code = client_open(in, &client);
 	if (!code)

@@ -280,7 +280,7 @@ enum exit_code cmd_audit_verify(struct invocation *in)
 
 enum exit_code cmd_audit_erase(struct invocation *in)
 {
-	CLEANUP(json) json_t *body = json_pack("{ss}", "owner", in->args[0]);
+	CLEANUP(json) json_t *body = json_pack("{so}", "owner", argument_json(in->args[0]));
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code;
 

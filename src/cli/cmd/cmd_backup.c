@@ -172,7 +172,8 @@ static bool stream_backup(struct transfer *t, struct arena *mem, struct err *err
 /* It writes the directory itself, perhaps into a private /tmp or a container. */
 static bool ask_older_server(struct transfer *t, const char *dir, struct err *err)
 {
-	CLEANUP(json) json_t *body = json_pack("{ss}", "dir", dir_absolute(dir, t->client.in->mem));
+	const char *absolute = dir_absolute(dir, t->client.in->mem);
+	CLEANUP(json) json_t *body = json_pack("{so}", "dir", argument_json(absolute));
 
 	t->code = client_call(&t->client, "POST", "/v1/store/backup", body, NULL);
 	if (t->code)

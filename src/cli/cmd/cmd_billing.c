@@ -115,8 +115,8 @@ static enum exit_code add_fill_levels(struct invocation *in, json_t *body)
 			return usage_error(in,
 					   "--fill must be PERCENT=MULTIPLIER, such as 80=1.25");
 		json_array_append_new(levels,
-				      json_pack("{sIso?}", "from_percent", (json_int_t)percent,
-						"multiplier", json_string(end + 1)));
+				      json_pack("{sIso}", "from_percent", (json_int_t)percent,
+						"multiplier", argument_json(end + 1)));
 	}
 	return EXIT_DONE;
 }
@@ -219,10 +219,10 @@ static enum exit_code add_tiers(struct invocation *in, json_t *body)
 		if (!rate ||
 		    !size_parse(arena_printf(in->mem, "%.*s", (int)(rate - item), item), &size))
 			return usage_error(in, "--tier must be SIZE=RATE, such as 1TiB=0.03");
-		json_array_append_new(tiers, json_pack("{sIso?}", "up_to", (json_int_t)size, "rate",
-						       json_string(rate + 1)));
+		json_array_append_new(tiers, json_pack("{sIso}", "up_to", (json_int_t)size, "rate",
+						       argument_json(rate + 1)));
 	}
-	json_array_append_new(tiers, json_pack("{so?}", "rate", json_string(given(in, "rate"))));
+	json_array_append_new(tiers, json_pack("{so}", "rate", argument_json(given(in, "rate"))));
 	return EXIT_DONE;
 }
 
@@ -257,7 +257,7 @@ enum exit_code cmd_price_set(struct invocation *in)
 
 	if (!given(in, "rate") || !given(in, "currency"))
 		return usage_error(in, "--rate and --currency are required");
-	json_object_set_new(body, "name", json_string(in->args[0]));
+	json_object_set_new(body, "name", argument_json(in->args[0]));
 	code = add_terms(in, body);
 	return code ? code : run(in, "POST", "/v1/prices", body, show_changes);
 }

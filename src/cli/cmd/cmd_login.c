@@ -171,7 +171,7 @@ enum exit_code cmd_auth_revoke(struct invocation *in)
 	static const struct ask_member before = { "before", "before", ASK_TEXT };
 	static const struct column columns[] = { { "SUBJECT", "subject", COLUMN_TEXT },
 						 { "BEFORE", "before", COLUMN_TEXT } };
-	CLEANUP(json) json_t *body = json_pack("{so?}", "subject", json_string(in->args[0]));
+	CLEANUP(json) json_t *body = json_pack("{so}", "subject", argument_json(in->args[0]));
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *reply = NULL;
 	enum exit_code code;
@@ -207,7 +207,9 @@ enum exit_code cmd_totp_enable(struct invocation *in)
 
 enum exit_code cmd_totp_confirm(struct invocation *in)
 {
-	CLEANUP(json) json_t *body = json_pack("{ss}", "code", in->args[0]), *reply = NULL;
+	CLEANUP(json)
+	json_t *body = json_pack("{so}", "code", argument_json(in->args[0])),
+	       *reply = NULL;
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code = client_open(in, &client);
 	const json_t *codes;

@@ -59,7 +59,7 @@ static enum exit_code show_assigned(struct client *client, const json_t *invoice
 
 enum exit_code cmd_payment_assign(struct invocation *in)
 {
-	CLEANUP(json) json_t *body = json_pack("{so?}", "transfer", json_string(in->args[1]));
+	CLEANUP(json) json_t *body = json_pack("{so}", "transfer", argument_json(in->args[1]));
 
 	return billing_call(in, (struct billing_call){ .method = "POST",
 						       .path = "/v1/invoices/{}/assign",

@@ -198,7 +198,7 @@ enum exit_code cmd_peer_add(struct invocation *in)
 		code = client_open(in, &client);
 	if (code)
 		return code;
-	json_object_set_new(body, url ? "url" : "id", json_string(node));
+	json_object_set_new(body, url ? "url" : "id", argument_json(node));
 	code = client_call(&client, "POST", "/v1/peers", body, &reply);
 	if (reply)
 		print_object(&client, reply, peer_columns, ARRAY_LEN(peer_columns));

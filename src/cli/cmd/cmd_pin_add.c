@@ -31,7 +31,7 @@ static enum exit_code create_all(struct client *client, json_t **pins, size_t *n
 		CLEANUP(json) json_t *body = json_object();
 		enum exit_code code;
 
-		json_object_set_new(body, "cid", json_string(plain_cid(in->args[i], in->mem)));
+		json_object_set_new(body, "cid", argument_json(plain_cid(in->args[i], in->mem)));
 		code = pin_body(in, body);
 		if (code)
 			return code;

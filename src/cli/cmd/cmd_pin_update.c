@@ -71,7 +71,7 @@ static enum exit_code replace_cid(struct invocation *in, json_t *body)
 	if (code)
 		return code;
 	json_object_set_new(body, "inherit", json_true());
-	json_object_set_new(body, "cid", json_string(plain_cid(given(in, "cid"), in->mem)));
+	json_object_set_new(body, "cid", argument_json(plain_cid(given(in, "cid"), in->mem)));
 	code = client_call(&client, "POST",
 			   arena_printf(in->mem, "/v1/pins/%s/replace", client_escape(&client, id)),
 			   body, &pin);

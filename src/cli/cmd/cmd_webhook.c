@@ -60,7 +60,7 @@ static enum exit_code ask_for_secret(struct invocation *in, const char *action,
 enum exit_code cmd_webhook_add(struct invocation *in)
 {
 	static const struct ask_member events = { "events", "events", ASK_TEXTS };
-	CLEANUP(json) json_t *body = json_pack("{so?}", "url", json_string(in->args[0]));
+	CLEANUP(json) json_t *body = json_pack("{so}", "url", argument_json(in->args[0]));
 
 	return ask_for_secret(in, NULL, &events, body);
 }
