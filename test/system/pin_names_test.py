@@ -81,6 +81,15 @@ class Login(servers.Story):
         self.assertIn(p.url, p.cli(*login, **laptop).stderr)
         p.cli("pin", "ls", **laptop)
 
+    def test_a_session_that_cannot_be_saved_is_revoked(self):
+        p = servers.Pinfold(self.dir / "unsaved", [self.fake().url]).start()
+        self.addCleanup(p.stop)
+        login = ("login", "--server", p.url, "--key-file", str(p.dir / "admin.key"), "--json", "--data")
+        saved = json.loads(p.cli(*login, str(self.dir / "writable"), PINFOLD_KEY=None).stdout)
+        (self.dir / "blocked/login.json").mkdir(parents=True)
+        self.assertIn("cannot write", p.cli(*login, str(self.dir / "blocked"), code=1, PINFOLD_KEY=None).stderr)
+        self.assertEqual([session["id"] for session in p.ask("GET", "/v1/sessions").json["sessions"]], [saved["id"]])
+
 
 if __name__ == "__main__":
     servers.main()

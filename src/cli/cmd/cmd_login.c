@@ -105,6 +105,7 @@ enum exit_code cmd_login(struct invocation *in)
 	CLEANUP(json) json_t *body = json_object(), *session = NULL;
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
+	const char *token;
 	struct err err;
 
 	if (!code)
@@ -115,9 +116,14 @@ enum exit_code cmd_login(struct invocation *in)
 		code = client_call(&client, "POST", "/v1/sessions", body, &session);
 	if (code)
 		return code;
-	if (!saved_login_write(client.data, server_of(&client),
-			       member(in->mem, session, "token", NULL), &err))
-		return failed(&err);
+	token = member(in->mem, session, "token", NULL);
+	if (!saved_login_write(client.data, server_of(&client), token, &err)) {
+		code = failed(&err);
+		client.key = token; /* nobody could use this session or sign out of it later */
+		client.owner = NULL;
+		(void)client_call(&client, "DELETE", "/v1/sessions/current", NULL, NULL);
+		return code;
+	}
 	print_object(&client, session, session_columns, ARRAY_LEN(session_columns));
 	if (client.has_own_server && !client.own && is_given(in, "server"))
 		say_done(in,
@@ -208,8 +214,7 @@ enum exit_code cmd_totp_enable(struct invocation *in)
 enum exit_code cmd_totp_confirm(struct invocation *in)
 {
 	CLEANUP(json)
-	json_t *body = json_pack("{so}", "code", argument_json(in->args[0])),
-	       *reply = NULL;
+	json_t *body = json_pack("{so}", "code", argument_json(in->args[0])), *reply = NULL;
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code = client_open(in, &client);
 	const json_t *codes;
