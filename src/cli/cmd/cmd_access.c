@@ -54,8 +54,7 @@ enum exit_code cmd_auth_whoami(struct invocation *in)
 enum exit_code cmd_auth_can_i(struct invocation *in)
 {
 	CLEANUP(json)
-	json_t *body = json_pack("{so}", "action", argument_json(in->args[0])),
-	       *reply = NULL;
+	json_t *body = json_pack("{so}", "action", argument_json(in->args[0])), *reply = NULL;
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *pin = json_object();
 	enum exit_code code = pin_body(in, pin);
