@@ -1,6 +1,7 @@
 /* joined.c -- identical reads that go as one: see cql_run_joined(). */
 #include <assert.h>
 
+#include "base/overlap.h"
 #include "cql/session.h"
 
 struct cql_asked {
@@ -84,6 +85,7 @@ static void take_part(struct cql *db, struct cql_joined *at, struct round *round
 {
 	bool first = round->readers++ == 0;
 
+	overlap_will_wait();
 	while (first ? !round->begun : !round->over)
 		pthread_cond_wait(&at->changed, &at->lock);
 	if (!first)

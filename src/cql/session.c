@@ -9,6 +9,7 @@
 
 #include "base/alloc.h"
 #include "base/clock.h"
+#include "base/overlap.h"
 #include "cql/retry.h"
 
 #define TICK_MS          100 /* connections, and what the control connection does */
@@ -547,6 +548,7 @@ static bool wait_in_turn(struct cql *db, struct waiter *waiters, size_t n, struc
 		waiters[i].sleeper = &sleeper;
 	}
 	submit_waiters(db, &sleeper, turn.n_first);
+	overlap_will_wait();
 	while (sem_wait(&sleeper.done) != 0) /* a signal */
 		;
 	sem_destroy(&sleeper.done);

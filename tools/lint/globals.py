@@ -11,6 +11,7 @@ import sys
 
 ALLOWED = {  # each has its reason where it is defined
     "log.c": {"min_level", "format", "fields", "depth"},
+    "overlap.c": {"current"},
     "tracer.c": {"current_span"},
 }
 WRITABLE = re.compile(r"^(\.data|\.bss|\.tdata|\.tbss)(\.(?!rel\.ro)|$)|^\*COM\*$")
