@@ -38,6 +38,13 @@ bool bus_take(struct bus *bus, enum bus_topic topic, uint32_t peer_no, size_t ma
 		     err);
 }
 
+size_t bus_take_cid(struct bus *bus, enum bus_topic topic, struct slice cid, bus_handler *handler,
+		    void *ctx)
+{
+	assert(!bus_topic_per_peer(topic));
+	return bus->ops->take_cid(bus, topic, cid, handler, ctx);
+}
+
 bool bus_overflowed(struct bus *bus, enum bus_topic topic, uint32_t peer_no)
 {
 	return bus->ops->overflowed(bus, topic, peer_no);

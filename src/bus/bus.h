@@ -25,7 +25,7 @@ enum bus_topic {
 };
 #define BUS_TOPICS 4
 
-/* True if the topic has one queue for each peer. */
+/* True if the topic has one queue for each peer.  The others have one for each lane. */
 static inline bool bus_topic_per_peer(enum bus_topic topic)
 {
 	return topic == BUS_PIN_ASSIGN || topic == BUS_PIN_CONFIRM;
@@ -68,7 +68,7 @@ struct bus_msg {
 	/* ASSIGN: the desired half and what the worker needs of the observed one;
 	 * STATUS: the observed half, gen being the one it answers. */
 	struct copy copy;
-	struct slice owner;        /* ASSIGN: whose share of the fetches it uses */
+	struct slice owner;        /* whose turn it uses; optional except in ASSIGN */
 	struct slice_list origins; /* ASSIGN */
 	int64_t asked_at;          /* ASSIGN: when the newest request for it was made; us */
 	bool read_first; /* ASSIGN: a new pin is reported only after its blocks were read */
@@ -92,14 +92,18 @@ bool bus_publish(struct bus *bus, const struct bus_msg *msgs, size_t n, struct e
 
 /* From now on `notify(ctx)` is called, from any thread, when something can be taken; it
  * must not call the bus.  `ctx` lives until bus_close(), or until a call with another `notify`
- * (NULL: nobody is told) has returned.  `peer_no` is ignored unless
- * bus_topic_per_peer(). */
+ * (NULL: nobody is told) has returned.  Here and below, `peer_no` is the number
+ * of a lane unless bus_topic_per_peer(), and a bus with one lane ignores it. */
 bool bus_subscribe(struct bus *bus, enum bus_topic topic, uint32_t peer_no,
 		   void (*notify)(void *ctx), void *ctx, struct err *err) MUST_CHECK;
 
 /* Gives up to `max` messages to `handler`, one after the other; *n tells how many. */
 bool bus_take(struct bus *bus, enum bus_topic topic, uint32_t peer_no, size_t max,
 	      bus_handler *handler, void *ctx, size_t *n, struct err *err) MUST_CHECK;
+
+/* Gives the hints or reports that wait for one CID to `handler`, ahead of their turn.  Returns their number. */
+size_t bus_take_cid(struct bus *bus, enum bus_topic topic, struct slice cid, bus_handler *handler,
+		    void *ctx);
 
 /* True once after the start, and again after messages of the topic were dropped: its
  * taker then reads the store's rows. */

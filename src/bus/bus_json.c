@@ -143,6 +143,8 @@ void bus_json_write(const struct bus_msg *msg, struct buf *out)
 		write_confirm(&w, &msg->confirm);
 		break;
 	}
+	if (!bus_topic_per_peer(msg->topic) && msg->owner.len > 0)
+		json_key_str(&w, "owner", msg->owner);
 	if (msg->sender_id.len > 0)
 		json_key_str(&w, "sender_id", msg->sender_id);
 	if (msg->trace.len > 0)
@@ -288,6 +290,8 @@ static void read_message(struct reader *r, struct bus_msg *msg)
 	if (r->failed)
 		return;
 	msg->cid = arena_copy(r->mem, cid_slice(&cid));
+	if (!bus_topic_per_peer(msg->topic) && json_object_get(r->object, "owner"))
+		msg->owner = text(r, "owner", OWNER_MAX);
 	if (json_object_get(r->object, "sender_id"))
 		msg->sender_id = text(r, "sender_id", 128);
 	if (json_object_get(r->object, "traceparent"))

@@ -37,6 +37,28 @@ static struct copy some_copy(struct rand *r)
 	return copy;
 }
 
+static void hints_and_reports_may_name_an_owner(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct err err;
+	struct cid cid;
+
+	assert_true(cid_parse(SLICE_LIT(CID), &cid, NULL, &err));
+	for (int i = 0; i < 4; i++) {
+		const struct bus_msg sent = { .topic = i & 1 ? BUS_PIN_REQUEST : BUS_PIN_STATUS,
+					      .cid = cid_slice(&cid),
+					      .peer_no = 1,
+					      .copy = { .stamp = 1 },
+					      .owner = slice_str(i & 2 ? "a\"b" : "") };
+		CLEANUP(buf_free) struct buf json = { 0 };
+		struct bus_msg got;
+
+		bus_json_write(&sent, &json);
+		assert_true(bus_json_read(buf_slice(&json), mem, &got, &err));
+		assert_true(slice_eq(got.owner, sent.owner));
+	}
+}
+
 static void an_assignment_survives_the_round_trip(void **state UNUSED)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -124,6 +146,7 @@ static void a_refusal_names_the_member(void **state UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(hints_and_reports_may_name_an_owner),
 		cmocka_unit_test(an_assignment_survives_the_round_trip),
 		cmocka_unit_test(the_check_of_a_query_is_optional),
 		cmocka_unit_test(a_refusal_names_the_member),

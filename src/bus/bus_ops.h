@@ -12,6 +12,8 @@ struct bus_ops {
 			  void (*notify)(void *ctx), void *ctx, struct err *err);
 	bool (*take)(struct bus *bus, enum bus_topic topic, uint32_t peer_no, size_t max,
 		     bus_handler *handler, void *ctx, size_t *n, struct err *err);
+	size_t (*take_cid)(struct bus *bus, enum bus_topic topic, struct slice cid,
+			   bus_handler *handler, void *ctx);
 	bool (*overflowed)(struct bus *bus, enum bus_topic topic, uint32_t peer_no);
 	size_t (*room)(struct bus *bus, enum bus_topic topic, uint32_t peer_no);
 	void (*counters)(struct bus *bus, struct bus_counters *out);

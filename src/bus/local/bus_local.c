@@ -1,24 +1,18 @@
 #include "bus/local/bus_local.h"
 
 #include <pthread.h>
-#include <search.h>
 
 #include "base/alloc.h"
 #include "bus/bus_ops.h"
-
-struct message {
-	struct message *next;
-	struct message *newer; /* of a report: the one that replaces it, or NULL */
-	struct bus_msg msg;
-	uint8_t bytes[]; /* what msg's slices point to */
-};
+#include "bus/local/cid_queue.h"
 
 struct queue {
 	struct queue *next;
 	enum bus_topic topic;
-	uint32_t peer_no;
-	struct message *first, **end;
-	size_t n;
+	uint32_t key;                /* the peer, or the lane */
+	struct message_list of_peer; /* if bus_topic_per_peer() */
+	size_t n_of_peer;
+	struct cid_queue of_lane; /* otherwise */
 	bool overflowed;
 	void (*notify)(void *ctx);
 	void *ctx;
@@ -29,9 +23,9 @@ struct bus_local {
 	struct bus_local_options options;
 	struct bus_router router;
 	pthread_mutex_t lock;
-	struct queue *queues; /* few: topics plus peers */
-	void *reports;        /* those that wait, in a tsearch() tree by copy */
+	struct queue *queues; /* few: lanes plus peers */
 	struct bus_counters counters;
+	struct backlog_watch backlog_watch;
 };
 
 static struct bus_local *downcast(struct bus *bus)
@@ -41,96 +35,63 @@ static struct bus_local *downcast(struct bus *bus)
 
 static struct queue *find_queue(struct bus_local *b, enum bus_topic topic, uint32_t peer_no)
 {
-	uint32_t key = bus_topic_per_peer(topic) ? peer_no : 0;
+	uint32_t key = bus_topic_per_peer(topic) ? peer_no : peer_no % b->options.lanes;
 	struct queue *q;
 
 	for (q = b->queues; q; q = q->next)
-		if (q->topic == topic && q->peer_no == key)
+		if (q->topic == topic && q->key == key)
 			return q;
 	q = xcalloc(1, sizeof(*q));
-	*q = (struct queue){
-		.next = b->queues, .topic = topic, .peer_no = key, .overflowed = true
-	};
-	q->end = &q->first;
+	*q = (struct queue){ .next = b->queues, .topic = topic, .key = key, .overflowed = true };
+	STAILQ_INIT(&q->of_peer);
+	cid_queue_init(&q->of_lane);
 	b->queues = q;
 	return q;
 }
 
-static void put_slice(struct slice *s, uint8_t **at)
+static struct queue *queue_for(struct bus_local *b, const struct bus_msg *msg)
 {
-	if (s->len > 0)
-		memcpy(*at, s->ptr, s->len);
-	s->ptr = *at;
-	*at += s->len;
+	if (bus_topic_per_peer(msg->topic))
+		return find_queue(b, msg->topic, msg->peer_no);
+	if (b->options.lanes == 1)
+		return find_queue(b, msg->topic, 0);
+	return find_queue(b, msg->topic, b->options.lane_of(b->options.lane_ctx, msg->cid));
 }
 
-static struct message *message_new(const struct bus_msg *msg)
+/* The lanes of a topic share its limit. */
+static size_t room_of(const struct bus_local *b, const struct queue *q)
 {
-	size_t list = msg->origins.n * sizeof(struct slice);
-	size_t n = list + msg->cid.len + msg->owner.len + msg->copy.error.len;
-	struct message *m;
-	uint8_t *at;
+	const size_t n =
+		bus_topic_per_peer(q->topic) ? q->n_of_peer : b->counters.waiting[q->topic];
 
-	for (size_t i = 0; i < msg->origins.n; i++)
-		n += msg->origins.at[i].len;
-	m = xmalloc(sizeof(*m) + n);
-	m->next = m->newer = NULL;
-	m->msg = *msg;
-	m->msg.trace = m->msg.sender_id = (struct slice){ 0 };
-	at = m->bytes;
-	if (msg->origins.n > 0) {
-		memcpy(at, msg->origins.at, list);
-		m->msg.origins.at = (struct slice *)(void *)at;
-		at += list;
-	}
-	put_slice(&m->msg.cid, &at);
-	put_slice(&m->msg.owner, &at);
-	put_slice(&m->msg.copy.error, &at);
-	for (size_t i = 0; i < msg->origins.n; i++)
-		put_slice(&m->msg.origins.at[i], &at);
-	return m;
+	return n < b->options.queue_max ? b->options.queue_max - n : 0;
 }
 
-static int compare_copies(const void *a, const void *b)
+static size_t backlog_of(const struct bus_local *b)
 {
-	const struct bus_msg *x = a, *y = b;
-
-	if (x->peer_no != y->peer_no)
-		return x->peer_no < y->peer_no ? -1 : 1;
-	return slice_cmp(x->cid, y->cid);
-}
-
-/* False if no report of that copy waits. */
-static bool merge_report(struct bus_local *b, const struct bus_msg *report)
-{
-	struct bus_msg *const *found = tfind(report, &b->reports, compare_copies);
-	struct message *m;
-
-	if (!found)
-		return false;
-	m = CONTAINER_OF(*found, struct message, msg);
-	if (report->copy.stamp > (m->newer ? m->newer : m)->msg.copy.stamp) {
-		xfree(m->newer);
-		m->newer = message_new(report);
-	}
-	return true;
+	return b->counters.waiting[BUS_PIN_REQUEST] + b->counters.waiting[BUS_PIN_STATUS];
 }
 
 /* False if the queue is full. */
 static bool enqueue(struct bus_local *b, struct queue *q, const struct bus_msg *msg)
 {
+	const struct backlog_watch *watch = &b->backlog_watch;
 	struct message *m;
 
-	if (q->topic == BUS_PIN_STATUS && merge_report(b, msg))
+	if (q->topic == BUS_PIN_STATUS && cid_queue_merge_report(&q->of_lane, msg))
 		return true;
-	if (q->n >= b->options.queue_max)
+	if (room_of(b, q) == 0)
 		return false;
-	m = message_new(msg);
-	*q->end = m;
-	q->end = &m->next;
-	q->n++;
-	if (q->topic == BUS_PIN_STATUS) /* without memory it is merely not merged into */
-		(void)tsearch(&m->msg, &b->reports, compare_copies);
+	b->counters.waiting[q->topic]++;
+	if (bus_topic_per_peer(q->topic)) {
+		m = message_new(msg);
+		STAILQ_INSERT_TAIL(&q->of_peer, m, link);
+		q->n_of_peer++;
+		return true;
+	}
+	cid_queue_add(&q->of_lane, msg);
+	if (watch->reached && backlog_of(b) == watch->messages)
+		watch->reached(watch->ctx);
 	return true;
 }
 
@@ -141,7 +102,7 @@ void bus_local_deliver(struct bus *bus, const struct bus_msg *msgs, size_t n)
 
 	pthread_mutex_lock(&b->lock);
 	for (size_t i = 0; i < n; i++) {
-		struct queue *q = find_queue(b, msgs[i].topic, msgs[i].peer_no);
+		struct queue *q = queue_for(b, &msgs[i]);
 
 		if (!enqueue(b, q, &msgs[i])) {
 			q->overflowed = true;
@@ -161,14 +122,39 @@ void bus_local_deliver(struct bus *bus, const struct bus_msg *msgs, size_t n)
 void bus_local_lose(struct bus *bus, enum bus_topic topic, uint32_t peer_no)
 {
 	struct bus_local *b = downcast(bus);
-	struct queue *q;
+	const unsigned n = bus_topic_per_peer(topic) ? 1 : b->options.lanes;
 
 	pthread_mutex_lock(&b->lock);
-	q = find_queue(b, topic, peer_no);
-	q->overflowed = true;
-	if (q->notify)
-		q->notify(q->ctx);
+	for (unsigned i = 0; i < n; i++) {
+		struct queue *q = find_queue(b, topic, bus_topic_per_peer(topic) ? peer_no : i);
+
+		q->overflowed = true;
+		if (q->notify)
+			q->notify(q->ctx);
+	}
 	pthread_mutex_unlock(&b->lock);
+}
+
+void bus_local_watch_backlog(struct bus *bus, struct backlog_watch watch)
+{
+	struct bus_local *b = downcast(bus);
+
+	pthread_mutex_lock(&b->lock);
+	b->backlog_watch = watch;
+	pthread_mutex_unlock(&b->lock);
+}
+
+size_t bus_local_backlog(struct bus *bus, struct map *by_owner)
+{
+	struct bus_local *b = downcast(bus);
+	size_t n;
+
+	pthread_mutex_lock(&b->lock);
+	n = backlog_of(b);
+	for (const struct queue *q = b->queues; q; q = q->next)
+		cid_queue_count_owners(&q->of_lane, by_owner);
+	pthread_mutex_unlock(&b->lock);
+	return n;
 }
 
 void bus_local_route(struct bus *bus, struct bus_router router)
@@ -210,21 +196,15 @@ static bool local_subscribe(struct bus *bus, enum bus_topic topic, uint32_t peer
 
 static struct message *take_first(struct bus_local *b, struct queue *q)
 {
-	struct message *m = q->first, *newer;
+	const bool is_of_peer = bus_topic_per_peer(q->topic);
+	struct message *m =
+		is_of_peer ? message_list_pop(&q->of_peer) : cid_queue_take(&q->of_lane);
 
 	if (!m)
 		return NULL;
-	q->first = m->next;
-	if (!q->first)
-		q->end = &q->first;
-	q->n--;
-	if (q->topic == BUS_PIN_STATUS)
-		tdelete(&m->msg, &b->reports, compare_copies);
-	newer = m->newer;
-	if (!newer)
-		return m;
-	xfree(m);
-	return newer;
+	q->n_of_peer -= is_of_peer;
+	b->counters.waiting[q->topic]--;
+	return m;
 }
 
 static bool local_take(struct bus *bus, enum bus_topic topic, uint32_t peer_no, size_t max,
@@ -246,6 +226,23 @@ static bool local_take(struct bus *bus, enum bus_topic topic, uint32_t peer_no, 
 	}
 	pthread_mutex_unlock(&b->lock);
 	return true;
+}
+
+static size_t local_take_cid(struct bus *bus, enum bus_topic topic, struct slice cid,
+			     bus_handler *handler, void *ctx)
+{
+	struct message_list taken = STAILQ_HEAD_INITIALIZER(taken);
+	const struct bus_msg about = { .topic = topic, .cid = cid };
+	struct bus_local *b = downcast(bus);
+	size_t n;
+
+	pthread_mutex_lock(&b->lock);
+	n = cid_queue_take_cid(&queue_for(b, &about)->of_lane, cid, &taken);
+	b->counters.waiting[topic] -= n;
+	pthread_mutex_unlock(&b->lock);
+	for (struct message *m; (m = message_list_pop(&taken)); xfree(m))
+		handler(ctx, &m->msg);
+	return n;
 }
 
 static bool local_overflowed(struct bus *bus, enum bus_topic topic, uint32_t peer_no)
@@ -270,9 +267,9 @@ static size_t local_room(struct bus *bus, enum bus_topic topic, uint32_t peer_no
 	if (topic == BUS_PIN_STATUS && b->router.status_room)
 		return b->router.status_room(b->router.ctx);
 	pthread_mutex_lock(&b->lock);
-	n = find_queue(b, topic, peer_no)->n;
+	n = room_of(b, find_queue(b, topic, peer_no));
 	pthread_mutex_unlock(&b->lock);
-	return n < b->options.queue_max ? b->options.queue_max - n : 0;
+	return n;
 }
 
 static void local_counters(struct bus *bus, struct bus_counters *out)
@@ -281,8 +278,6 @@ static void local_counters(struct bus *bus, struct bus_counters *out)
 
 	pthread_mutex_lock(&b->lock);
 	*out = b->counters;
-	for (struct queue *q = b->queues; q; q = q->next)
-		out->waiting[q->topic] += q->n;
 	pthread_mutex_unlock(&b->lock);
 }
 
@@ -292,8 +287,9 @@ static void local_close(struct bus *bus)
 
 	for (struct queue *q = b->queues, *next; q; q = next) {
 		next = q->next;
-		while (q->first)
-			xfree(take_first(b, q));
+		while (!STAILQ_EMPTY(&q->of_peer))
+			xfree(message_list_pop(&q->of_peer));
+		cid_queue_free(&q->of_lane);
 		xfree(q);
 	}
 	pthread_mutex_destroy(&b->lock);
@@ -306,6 +302,7 @@ static const struct bus_ops local_ops = {
 	.publish = local_publish,
 	.subscribe = local_subscribe,
 	.take = local_take,
+	.take_cid = local_take_cid,
 	.overflowed = local_overflowed,
 	.room = local_room,
 	.counters = local_counters,
@@ -317,6 +314,7 @@ struct bus *bus_local_new(const struct bus_local_options *options)
 
 	b->base.ops = &local_ops;
 	b->options = *options;
+	b->options.lanes = options->lanes > 0 ? options->lanes : 1;
 	pthread_mutex_init(&b->lock, NULL);
 	return &b->base;
 }

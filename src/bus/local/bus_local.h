@@ -6,17 +6,22 @@
  * read.  So one process needs no message server.
  *
  * A report replaces an older one of the same copy that still waits, and keeps that one's place.
+ * Hints and reports have a queue for each lane, in which owners take turns (cid_queue.h).
  */
 #pragma once
 
+#include "base/map.h"
 #include "bus/bus.h"
 
 struct bus_local_options {
-	size_t queue_max; /* messages a queue holds: one queue a topic, ASSIGN one a peer */
+	size_t queue_max; /* messages of a topic, or of a peer if bus_topic_per_peer() */
 	/* Told of each message that a queue took, under the bus's lock: it calls no bus.  NULL:
 	 * nobody. */
 	void (*published)(void *ctx, const struct bus_msg *msg);
 	void *ctx;
+	unsigned lanes;                                   /* 0: one */
+	unsigned (*lane_of)(void *ctx, struct slice cid); /* needed for several */
+	void *lane_ctx;
 };
 
 /* An empty bus; ended by bus_close(). */
@@ -36,5 +41,18 @@ void bus_local_route(struct bus *bus, struct bus_router router);
 /* Queues messages without asking the router. */
 void bus_local_deliver(struct bus *bus, const struct bus_msg *msgs, size_t n);
 
-/* Says that messages for this queue were lost on the way: see bus_overflowed(). */
+/* Says that messages for this peer, or for any lane, were lost on the way: see bus_overflowed(). */
 void bus_local_lose(struct bus *bus, enum bus_topic topic, uint32_t peer_no);
+
+struct backlog_watch {
+	size_t messages;
+	/* Called under the bus's lock when the backlog grows to `messages`; may be NULL. */
+	void (*reached)(void *ctx);
+	void *ctx;
+};
+
+/* Replaces the watch.  The previous one is not called after this returns. */
+void bus_local_watch_backlog(struct bus *bus, struct backlog_watch watch);
+
+/* The number of hints and reports that wait.  Adds each owner's part to `by_owner`, a map of size_t. */
+size_t bus_local_backlog(struct bus *bus, struct map *by_owner);

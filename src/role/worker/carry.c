@@ -11,18 +11,25 @@
 
 /* ---- reports --------------------------------------------------------------------- */
 
-bool node_report_copy(struct node *node, struct slice cid, const struct copy *observed,
-		      struct err *err)
+static bool publish_report(struct node *node, struct slice cid, struct slice owner,
+			   const struct copy *observed, struct err *err)
 {
 	struct bus_msg msg = {
 		.topic = BUS_PIN_STATUS,
 		.cid = cid,
 		.peer_no = node->peer_no,
 		.copy = *observed,
+		.owner = owner,
 		.sender_id = slice_str(node->peer_id),
 	};
 
 	return bus_publish(node->worker->options.bus, &msg, 1, err);
+}
+
+bool node_report_copy(struct node *node, struct slice cid, const struct copy *observed,
+		      struct err *err)
+{
+	return publish_report(node, cid, (struct slice){ 0 }, observed, err);
 }
 
 bool node_report(struct node *node, struct task *t, enum copy_state state, struct err *err)
@@ -48,7 +55,7 @@ bool node_report(struct node *node, struct task *t, enum copy_state state, struc
 	report = *c;
 	if (has_root)
 		report.size = t->root.size;
-	return node_report_copy(node, cid_slice(&t->cid), &report, err);
+	return publish_report(node, cid_slice(&t->cid), t->owner, &report, err);
 }
 
 /* ---- calls ---------------------------------------------------------------------------- */
