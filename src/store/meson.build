@@ -1,7 +1,7 @@
 # The tables and what every back end shares of them; the back ends; what the rows mean.
 store_schema = declare_dependency(
   link_with: static_library('store_schema', 'document_fields.c', 'document_kinds.c', 'locks.c', 'memos.c',
-    'row_pack.c', 'schema.c', 'shard.c', 'siphash.c',
+    'row_pack.c', 'schema.c', 'shard.c', 'siphash.c', 'write_merger.c',
     include_directories: inc, dependencies: [base, model, records, threads]),
   include_directories: inc, dependencies: [base, model, records, threads])
 
@@ -53,7 +53,7 @@ foreach t : ['document_kinds', 'row_pack', 'schema']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_kv, cmocka]), suite: 'unit')
 endforeach
-foreach t : ['created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'fallback', 'siphash']
+foreach t : ['created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'fallback', 'siphash', 'write_merger']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store, cmocka]), suite: 'unit')
 endforeach
