@@ -244,35 +244,6 @@ static bool catch_up(struct changing *c, struct target *t, const struct cid_view
 		       "this CID is changing too quickly to get a stable read; retry");
 }
 
-/* The first `n_first` of them before the others. */
-static bool write_in_turn(struct store *store, const struct write_list *list, size_t n_first,
-			  struct err *err)
-{
-	const struct store_ops *ops = store->ops;
-
-	if (n_first == 0)
-		return write_all(store, list, err);
-	if (ops->write_in_turn)
-		return ops->write_in_turn(store->backend, list->at, n_first, list->n, err);
-	return ops->write(store->backend, list->at, n_first, err) &&
-	       (n_first == list->n ||
-		ops->write(store->backend, list->at + n_first, list->n - n_first, err));
-}
-
-/* A list that begins with `n_truth` writes of primary rows, which precede all others. */
-static bool write_derived(struct store *store, const struct write_list *list, size_t n_truth,
-			  struct err *err)
-{
-	struct write_list truth = *list, rest = *list;
-
-	if (!has_usage_writes(list))
-		return write_in_turn(store, list, n_truth, err);
-	truth.n = n_truth;
-	rest.at += n_truth;
-	rest.n -= n_truth;
-	return write_all(store, &truth, err) && write_usage_first(store, &rest, err);
-}
-
 /* Adds the owners of a view's requests that the list lacks.  Returns true if there were any. */
 static bool add_owners(const struct cid_view *view, struct slice_list *owners, size_t *cap,
 		       struct arena *mem)
@@ -310,7 +281,7 @@ static bool derive(struct changing *c, struct target **targets, size_t n,
 {
 	struct derived *all = arena_new_array(c->mem, struct derived, n);
 	bool *adds = arena_new_array(c->mem, bool, n);
-	struct write_list out = *truth;
+	struct write_list out = { .mem = c->mem };
 
 	if (n == 0)
 		return write_all(c->store, truth, err);
@@ -331,7 +302,7 @@ static bool derive(struct changing *c, struct target **targets, size_t n,
 		derived_writes(c, &all[i], &out);
 		adds[i] = has_total_writes(&out, first);
 	}
-	if (!write_derived(c->store, &out, truth->n, err))
+	if (!write_all(c->store, truth, err) || !write_usage_first(c->store, &out, err))
 		return false;
 	if (clock_mono_us(c->store->options.clock) - c->writing_since > TOTALS_WRITE_US)
 		contest_one_of_each_owner(all, adds, n, c->mem);

@@ -178,15 +178,6 @@ static bool metered_write(struct store_backend *b, const struct store_write *w, 
 	return counted(m, &call, m->inner->ops->write(m->inner, w, n, err), err);
 }
 
-static bool metered_write_in_turn(struct store_backend *b, const struct store_write *w,
-				  size_t n_first, size_t n, struct err *err)
-{
-	struct metered *m = of(b);
-	struct store_call call = write_call(m, w, n);
-
-	return counted(m, &call, m->inner->ops->write_in_turn(m->inner, w, n_first, n, err), err);
-}
-
 static bool metered_read(struct store_backend *b, const struct store_query *q, store_row_fn *each,
 			 void *ctx, struct err *err)
 {
@@ -378,7 +369,6 @@ struct store_backend *store_metered(struct store_backend *inner, struct metrics 
 		.read = metered_read,
 		.order = inner->ops->order,
 		.together = inner->ops->together ? metered_together : NULL,
-		.write_in_turn = inner->ops->write_in_turn ? metered_write_in_turn : NULL,
 		.swap = metered_swap,
 		.drop = metered_drop,
 		.mark = metered_mark,

@@ -129,11 +129,6 @@ struct store_ops {
 	bool (*together)(struct store_backend *b, const struct store_write *w, size_t n_writes,
 			 const struct store_reading *r, size_t n_readings, struct err *err);
 
-	/* As write() of the first `n_first`, which add to no totals, and then, if these are there, of the
-	 * others.  NULL: two calls are as good. */
-	bool (*write_in_turn)(struct store_backend *b, const struct store_write *w, size_t n_first,
-			      size_t n, struct err *err);
-
 	/* Compare and set of a whole row, linearizable; see store_swap_row().  In tables with
 	 * groups: of its first group. */
 	bool (*swap)(struct store_backend *b, enum table table, const void *expected,

@@ -145,14 +145,6 @@ void usage_restate(const struct folded_view *view, const struct derive_now *now,
 	}
 }
 
-bool has_usage_writes(const struct write_list *list)
-{
-	for (size_t i = 0; i < list->n; i++)
-		if (list->at[i].table == TABLE_EVENT_LOG)
-			return true;
-	return false;
-}
-
 bool write_usage_first(struct store *store, const struct write_list *list, struct err *err)
 {
 	struct write_list events = { .mem = list->mem }, rest = events;

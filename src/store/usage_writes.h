@@ -14,9 +14,6 @@ void usage_writes(const struct derivation *how, const struct cid_view *view,
 void usage_restate(const struct folded_view *view, const struct derive_now *now,
 		   struct write_list *out);
 
-/* Whether the list has such events. */
-bool has_usage_writes(const struct write_list *list);
-
 /* Writes the list's usage events, and then the rest. */
 bool write_usage_first(struct store *store, const struct write_list *list,
 		       struct err *err) MUST_CHECK;

@@ -9,6 +9,7 @@ store_scylla = declare_dependency(
     'loading.c',
     'log_stripes.c',
     'merge.c',
+    'merged_writes.c',
     'notes.c',
     'quorum_probe.c',
     'raw.c',

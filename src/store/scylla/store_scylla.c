@@ -17,6 +17,7 @@
 #include "store/scylla/loading.h"
 #include "store/scylla/log_stripes.h"
 #include "store/scylla/merge.h"
+#include "store/scylla/merged_writes.h"
 #include "store/scylla/notes.h"
 #include "store/scylla/raw.h"
 #include "store/scylla/spread.h"
@@ -25,9 +26,7 @@
 #include "store/scylla/tombstones.h"
 #include "store/scylla/totals.h"
 
-#define FLIGHT_MAX   256  /* calls that one caller has under way at once */
-#define BATCH_MAX    32   /* writes that go as one */
-#define BATCH_BYTES  4096 /* Cassandra warns from 5 KiB on */
+#define FLIGHT_MAX   256 /* calls that one caller has under way at once */
 #define KEYSPACE_MAX 48
 #define ADDING       64
 #define DENIED_US    US_PER_S
@@ -40,6 +39,7 @@ struct store_scylla {
 	enum cql_consistency serial;
 	char keyspace[KEYSPACE_MAX + 1];
 	struct totals *totals;
+	struct write_merger *merger;
 	pthread_mutex_t adding[ADDING]; /* held while a total is read, of some owners each */
 	pthread_mutex_t lock;           /* guards the next one */
 	int64_t dated;           /* the last time-stamp that was given to a write without one */
@@ -217,7 +217,6 @@ struct addition { /* to a total */
 	struct owner_total more;
 	bool held, added; /* as totals.h has it */
 	size_t n_batch;   /* of the first of an owner: how many are written with it */
-	struct cql_batch_item *items;
 };
 
 /* What one caller has under way at once. */
@@ -225,11 +224,12 @@ struct flight {
 	struct store_scylla *store;
 	struct arena *mem;
 	struct cql_call *calls;
-	struct reading *readings;    /* of each call; q NULL: it writes */
-	struct addition **additions; /* of each call; NULL: it writes no total */
-	size_t n, cap;
-	bool writes;    /* some of them do */
-	size_t n_first; /* the others begin when these are carried out; 0: all at once */
+	struct reading *readings; /* of each call; q NULL: it writes */
+	size_t n;
+	struct merged_part *parts; /* further writes, which may go with those of other callers */
+	size_t n_parts;
+	size_t cap;  /* of both together */
+	bool writes; /* some of them do */
 };
 
 static struct layout_statement statement_for(const struct store_write *w, bool dated)
@@ -265,75 +265,79 @@ static struct slice write_values(struct flight *f, const struct store_write *w, 
 	return arena_copy(f->mem, buf_slice(&v.bytes));
 }
 
-static void set_items(struct cql_call *call, const struct cql_batch_item *items, size_t n)
-{
-	if (n > 1) {
-		call->batch = items;
-		call->n_batch = (uint16_t)n;
-	} else {
-		call->statement = items->statement;
-		call->values = items->values;
-		call->n_values = items->n_values;
-	}
-}
-
-/* A total is added to when its call begins, and no sooner: other calls write the sum as well, and
- * would count what follows from a truth that may yet fail. */
-static void complete_total(void *flight, size_t i, struct cql_call *call)
-{
-	struct flight *f = flight;
-	struct addition *a = f->additions[i];
-	struct owner_total more[TOTAL_STATUSES], sums[TOTAL_STATUSES];
-
-	if (!a)
-		return;
-	for (size_t k = 0; k < a->n_batch; k++)
-		more[k] = a[k].more;
-	totals_add_together(f->store->totals, more, a->n_batch, clock_wall_us(f->store->clock),
-			    sums, &call->timestamp_us);
-	for (size_t k = 0; k < a->n_batch; k++) {
-		const struct store_write w = { .table = TABLE_OWNER_TOTALS, .row = &sums[k] };
-
-		a[k].added = true;
-		a->items[k].values = write_values(f, &w, false, &a->items[k].n_values);
-	}
-	set_items(call, a->items, a->n_batch);
-}
-
+/* A write of unknown outcome says the most. */
 static bool run_calls(struct flight *f, struct cql_rows *rows, struct err *err)
 {
-	const struct cql_turn turn = { f->n_first ? f->n_first : f->n, complete_total, f };
+	struct merged_writes merged;
+	struct err why;
+	bool ok;
 
 	if (!f->writes)
 		return cql_run_joined(f->store->db, f->calls, f->n, f->mem, rows, err);
 	if (!may_write(f->store, err))
 		return false;
-	for (size_t i = 0; i < turn.n_first; i++)
-		complete_total(f, i, &f->calls[i]);
-	return cql_run_in_turn(f->store->db, f->calls, f->n, turn, f->mem, rows, err);
+	if (f->n_parts == 0)
+		return cql_run_all(f->store->db, f->calls, f->n, f->mem, rows, err);
+	merged = (struct merged_writes){
+		.db = f->store->db, .merger = f->store->merger, .parts = f->parts, .n = f->n_parts
+	};
+	merged_writes_start(&merged);
+	ok = f->n == 0 || cql_run_all(f->store->db, f->calls, f->n, f->mem, rows, err);
+	if (merged_writes_wait(&merged, &why))
+		return ok;
+	if (ok || why.code == ERR_TIMEOUT)
+		*err = why;
+	return false;
 }
 
 static bool land(struct flight *f, struct err *err)
 {
 	struct cql_rows *rows = arena_new_array(f->mem, struct cql_rows, f->n);
-	bool ok = f->n == 0 || run_calls(f, rows, err);
+	bool ok = f->n + f->n_parts == 0 || run_calls(f, rows, err);
 
 	for (size_t i = 0; ok && i < f->n; i++)
 		ok = !f->readings[i].q || reading_end(&f->readings[i], &f->calls[i], &rows[i], err);
-	f->n = 0;
+	f->n = f->n_parts = 0;
 	f->writes = false;
 	return ok;
 }
 
-static bool take_off(struct flight *f, struct cql_call call, const struct reading *r,
-		     struct addition *a, struct err *err)
+static bool make_room(struct flight *f, struct err *err)
 {
-	if (f->n == f->cap && !land(f, err))
+	return f->n + f->n_parts < f->cap || land(f, err);
+}
+
+static bool take_off(struct flight *f, struct cql_call call, const struct reading *r,
+		     struct err *err)
+{
+	if (!make_room(f, err))
 		return false;
 	f->writes |= !r;
 	f->calls[f->n] = call;
-	f->additions[f->n] = a;
 	f->readings[f->n++] = r ? *r : (struct reading){ 0 };
+	return true;
+}
+
+/* The rows of two owners' totals are told apart even if their partitions have the same token. */
+static struct slice partition_of(struct flight *f, const struct store_write *w)
+{
+	const int64_t key[] = { w->table,
+				stripes_token(f->store->statements.stripes, w->table, w->row) };
+	CLEANUP(buf_free) struct buf bytes = { 0 };
+
+	if (w->table != TABLE_OWNER_TOTALS)
+		return arena_copy(f->mem, MAP_KEY(key));
+	buf_add_slice(&bytes, MAP_KEY(key));
+	buf_add_slice(&bytes, ((const struct owner_total *)w->row)->owner);
+	return arena_copy(f->mem, buf_slice(&bytes));
+}
+
+static bool take_off_merged(struct flight *f, struct merged_part part, struct err *err)
+{
+	if (!make_room(f, err))
+		return false;
+	f->writes = true;
+	f->parts[f->n_parts++] = part;
 	return true;
 }
 
@@ -346,7 +350,7 @@ static bool read_in_flight(struct flight *f, const struct store_reading *what, s
 		return false;
 	if (!merge_is_needless(&f->store->source, what, &r))
 		return merge_read(&f->store->source, what, err);
-	return reading_begin(&r, f->mem, &call, err) && take_off(f, call, &r, NULL, err);
+	return reading_begin(&r, f->mem, &call, err) && take_off(f, call, &r, err);
 }
 
 static bool write_item(struct flight *f, const struct store_write *w, bool dated,
@@ -401,17 +405,27 @@ static bool write_in_flight(struct flight *f, const struct store_write *w, size_
 	const size_t most = n < BATCH_MAX ? n : BATCH_MAX;
 	struct cql_batch_item *items = arena_new_array(f->mem, struct cql_batch_item, most);
 	struct cql_call call = { .idempotent = true, .across_tables = true, .timestamp_us = at };
+	const bool merges = write_merger_applies(w->table) && may_date(f->store, (uint64_t)at);
 	size_t bytes = 0, i = 0;
 
 	assert(at > 0); /* a time-stamp */
 	do {
-		if (!write_item(f, &w[i], w[i].version != w->version, &items[i], err))
+		struct store_write each = w[i];
+
+		each.version = each.version ? each.version : (uint64_t)at;
+		if (!write_item(f, &each, merges || w[i].version != w->version, &items[i], err))
 			return false;
 		bytes += items[i++].values.len;
 	} while (i < most && bytes < BATCH_BYTES && goes_along(f->store, w, &w[i]));
 	*done = i;
-	set_items(&call, items, i);
-	return take_off(f, call, NULL, NULL, err);
+	if (merges)
+		return take_off_merged(f,
+				       (struct merged_part){ .partition = partition_of(f, w),
+							     .items = items,
+							     .n_items = i },
+				       err);
+	call_set_items(&call, items, i);
+	return take_off(f, call, NULL, err);
 }
 
 static bool keep_total(void *ctx, const void *row)
@@ -475,41 +489,73 @@ static int compare_additions(const void *a, const void *b)
 /* Holds the rows of the first owner and writer among the `n` additions at `a`, as one batch. */
 static bool hold_batch(struct flight *f, struct addition *a, size_t n, struct err *err)
 {
-	const struct layout_statement put = { .verb = LAYOUT_PUT, .table = TABLE_OWNER_TOTALS };
 	const struct owner_total first = a->more;
 	const uint16_t writer =
 		stripes_next_writer(f->store->statements.stripes, first.owner, first.writer,
 				    clock_wall_us(f->store->clock) / US_PER_MS);
 
-	a->items = arena_new_array(f->mem, struct cql_batch_item, TOTAL_STATUSES);
 	for (size_t i = 0; i < n && i < TOTAL_STATUSES; i++) {
 		if (row_key_cmp(TABLE_OWNER_TOTALS, &a[i].more, &first, 2) != 0)
 			break;
 		a[i].more.writer = writer;
 		a[i].held = hold_total(f->store, &a[i].more, err);
-		if (!a[i].held ||
-		    !statement_of(&f->store->statements, &put, &a->items[i].statement, err))
+		if (!a[i].held)
 			return false;
 		a->n_batch++;
 	}
 	return true;
 }
 
-/* Their values are left to complete_total(). */
-static bool totals_in_flight(struct flight *f, struct additions *all, struct err *err)
+/* From now on other callers write these sums as well. */
+static bool batch_in_flight(struct flight *f, struct addition *a, struct err *err)
 {
-	if (all->n > 1)
-		qsort(all->at, all->n, sizeof(*all->at), compare_additions);
-	for (size_t i = 0; i < all->n; i += all->at[i].n_batch) {
-		struct addition *a = &all->at[i];
-		struct cql_call call = { .idempotent = true };
+	struct cql_batch_item *items = arena_new_array(f->mem, struct cql_batch_item, a->n_batch);
+	uint32_t *rows = arena_new_array(f->mem, uint32_t, a->n_batch);
+	struct owner_total more[TOTAL_STATUSES], sums[TOTAL_STATUSES];
+	struct cql_call call = { .idempotent = true };
+	struct store_write w = { .table = TABLE_OWNER_TOTALS };
+	bool merges;
 
-		if (!hold_batch(f, a, all->n - i, err))
-			return false;
-		set_items(&call, a->items, a->n_batch);
-		if (!take_off(f, call, NULL, a, err))
+	for (size_t k = 0; k < a->n_batch; k++) {
+		more[k] = a[k].more;
+		a[k].added = true;
+	}
+	totals_add_together(f->store->totals, more, a->n_batch, clock_wall_us(f->store->clock),
+			    sums, &call.timestamp_us);
+	w.version = (uint64_t)call.timestamp_us;
+	merges = may_date(f->store, w.version);
+	for (size_t k = 0; k < a->n_batch; k++) {
+		w.row = &sums[k];
+		rows[k] = (uint32_t)sums[k].writer << 8 | sums[k].status;
+		if (!write_item(f, &w, merges, &items[k], err))
 			return false;
 	}
+	if (merges)
+		return take_off_merged(f,
+				       (struct merged_part){ .partition = partition_of(f, &w),
+							     .items = items,
+							     .n_items = a->n_batch,
+							     .rows = rows,
+							     .version = call.timestamp_us },
+				       err);
+	call_set_items(&call, items, a->n_batch);
+	return take_off(f, call, NULL, err);
+}
+
+/* Nothing is added before all rows are held, and before the lease is known to allow the write. */
+static bool totals_in_flight(struct flight *f, struct additions *all, struct err *err)
+{
+	if (all->n == 0)
+		return true;
+	qsort(all->at, all->n, sizeof(*all->at), compare_additions);
+	for (size_t i = 0; i < all->n; i += all->at[i].n_batch)
+		if (!hold_batch(f, &all->at[i], all->n - i, err))
+			return false;
+	if (!may_write(f->store, err))
+		return false;
+	for (size_t i = 0; i < all->n; i += all->at[i].n_batch)
+		if (!make_room(f, err) || !batch_in_flight(f, &all->at[i], err))
+			return false;
 	return true;
 }
 
@@ -588,21 +634,20 @@ static bool prepare_record(struct flight *f, const struct store_write *w, struct
 	return w->kind != WRITE_DELETE || delete_copies(s, w, f->mem, err);
 }
 
-/* Those from number `from` to before `to`.  Totals are left for the end. */
-static bool writes_in_flight(struct flight *f, const struct store_write *writes, size_t from,
-			     size_t to, struct additions *totals, struct err *err)
+/* Totals are left for the end. */
+static bool writes_in_flight(struct flight *f, const struct store_write *writes, size_t n,
+			     struct additions *totals, struct err *err)
 {
-	const size_t n = to - from;
 	size_t done;
 
 	if (n == 0)
 		return true;
-	for (size_t i = from; i < to; i++)
+	for (size_t i = 0; i < n; i++)
 		if (writes[i].table == TABLE_EVENT_LOG
 			    ? !prepare_record(f, &writes[i], err)
 			    : !prepare_write(f->store, writes[i].table, err))
 			return false;
-	writes = by_partition(f, writes + from, n);
+	writes = by_partition(f, writes, n);
 	for (size_t i = 0; i < n; i += done) {
 		const struct store_write *w = &writes[i];
 
@@ -617,10 +662,9 @@ static bool writes_in_flight(struct flight *f, const struct store_write *writes,
 	return true;
 }
 
-/* All side by side, but that the first `n_first` writes, if there are any, go before the rest. */
-static bool carry_out(struct store_scylla *s, const struct store_write *writes, size_t n_first,
-		      size_t n_writes, const struct store_reading *readings, size_t n_readings,
-		      struct err *err)
+/* All concurrently. */
+static bool carry_out(struct store_scylla *s, const struct store_write *writes, size_t n_writes,
+		      const struct store_reading *readings, size_t n_readings, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct flight flight = { .store = s, .mem = mem }, *f = &flight;
@@ -630,11 +674,8 @@ static bool carry_out(struct store_scylla *s, const struct store_write *writes, 
 	f->cap = n_writes + n_readings < FLIGHT_MAX ? n_writes + n_readings : FLIGHT_MAX;
 	f->calls = arena_new_array(mem, struct cql_call, f->cap);
 	f->readings = arena_new_array(mem, struct reading, f->cap);
-	f->additions = arena_new_array(mem, struct addition *, f->cap);
-	ok = writes_in_flight(f, writes, 0, n_first, &totals, err);
-	f->n_first = f->n;
-	assert(totals.n == 0);
-	ok = ok && writes_in_flight(f, writes, n_first, n_writes, &totals, err);
+	f->parts = arena_new_array(mem, struct merged_part, n_writes < f->cap ? n_writes : f->cap);
+	ok = writes_in_flight(f, writes, n_writes, &totals, err);
 	for (size_t i = 0; ok && i < n_readings; i++)
 		ok = read_in_flight(f, &readings[i], err);
 	ok = ok && totals_in_flight(f, &totals, err) && land(f, err);
@@ -653,19 +694,7 @@ static bool scylla_together(struct store_backend *b, const struct store_write *w
 {
 	if (n_writes == 0 && n_readings == 1) /* which may be known: may_be_there() */
 		return scylla_read(b, readings->query, readings->each, readings->ctx, err);
-	return carry_out(scylla_of(b), writes, 0, n_writes, readings, n_readings, err);
-}
-
-/* What is more than a flight needs several anyway. */
-static bool scylla_write_in_turn(struct store_backend *b, const struct store_write *writes,
-				 size_t n_first, size_t n, struct err *err)
-{
-	struct store_scylla *s = scylla_of(b);
-
-	if (n > FLIGHT_MAX)
-		return carry_out(s, writes, 0, n_first, NULL, 0, err) &&
-		       carry_out(s, writes + n_first, 0, n - n_first, NULL, 0, err);
-	return carry_out(s, writes, n_first, n, NULL, 0, err);
+	return carry_out(scylla_of(b), writes, n_writes, readings, n_readings, err);
 }
 
 static bool scylla_write(struct store_backend *b, const struct store_write *writes, size_t n,
@@ -845,7 +874,6 @@ static const struct store_ops ops = {
 	.read = scylla_read,
 	.order = scylla_order,
 	.together = scylla_together,
-	.write_in_turn = scylla_write_in_turn,
 	.swap = scylla_swap,
 	.drop = scylla_drop,
 	.mark = scylla_mark,
@@ -899,6 +927,7 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 	s->serial = options->serial ? options->serial : CQL_SERIAL;
 	strcpy(s->keyspace, options->keyspace);
 	s->totals = totals_new();
+	s->merger = write_merger_new(BATCH_MAX, BATCH_BYTES);
 	bucket_locks_init(&s->locks);
 	pthread_mutex_init(&s->lock, NULL);
 	for (unsigned i = 0; i < ADDING; i++)

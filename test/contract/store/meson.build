@@ -42,6 +42,8 @@ test('scylla_leases', executable('scylla_leases_test', 'scylla_leases_test.c', l
   dependencies: [store_scylla, fake_scylla, cmocka, threads]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
 test('scylla_faults', executable('scylla_faults_test', 'scylla_faults_test.c',
   dependencies: [store, store_scylla, fake_scylla, cmocka, threads]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
+test('scylla_merged', executable('scylla_merged_test', 'scylla_merged_test.c',
+  dependencies: [store_scylla, fake_scylla, cmocka]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
 test('scylla_ranges', executable('scylla_ranges_test', 'scylla_ranges_test.c',
   dependencies: [store, store_scylla, fake_scylla, cmocka]), env: fakescylla,
   suite: ['contract', 'cql', 'no-tsan', 'full'], timeout: 120)

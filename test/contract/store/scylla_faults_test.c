@@ -329,85 +329,6 @@ static void a_total_in_doubt_is_read_before_it_is_added_to(void **state UNUSED)
 	}
 }
 
-/* What follows from a truth that is not there is neither stored nor counted. */
-static void what_comes_second_waits_for_the_first(void **state UNUSED)
-{
-	const struct lease truth = { .name = SLICE_LIT("truth") };
-	const struct owner_row follows = { .owner = SLICE_LIT("follows") };
-	const struct owner_total more = { .owner = SLICE_LIT("follows"), .pins = 1 };
-	const struct store_write w[] = {
-		{ .table = TABLE_LEASES, .row = &truth },
-		{ .table = TABLE_OWNERS, .row = &follows },
-		{ .table = TABLE_OWNER_TOTALS, .kind = WRITE_ADD, .row = &more },
-	};
-	const struct store_query qs[] = { { TABLE_LEASES, &truth, 1 },
-					  { TABLE_OWNERS, &follows, 1 } };
-	const struct store_query total = { TABLE_OWNER_TOTALS, &more, 3 };
-	const struct store_ops *ops = rig.store->ops;
-	int64_t stored = 0;
-	struct err err;
-
-	write_row(TABLE_OWNER_TOTALS, WRITE_ADD, &more);
-	fake_scylla_order(&rig.server, "fault of=leases do=error code=8704 times=0");
-	assert_false(ops->write_in_turn(rig.store, w, 1, ARRAY_LEN(w), &err));
-	fake_scylla_order(&rig.server, "heal");
-	for (unsigned i = 0; i < ARRAY_LEN(qs); i++)
-		assert_int_equal(count_rows(&qs[i]), 0);
-
-	/* The total is not in doubt, and need not be read. */
-	fake_scylla_order(&rig.server,
-			  "fault of=owner_totals like=SELECT do=error code=8704 times=0");
-	if (!ops->write_in_turn(rig.store, w, 1, ARRAY_LEN(w), &err))
-		fail_msg("%s", err.text);
-	fake_scylla_order(&rig.server, "heal");
-	for (unsigned i = 0; i < ARRAY_LEN(qs); i++)
-		assert_int_equal(count_rows(&qs[i]), 1);
-	assert_true(ops->read(rig.store, &total, keep_pins, &stored, &err));
-	assert_int_equal(stored, 2);
-}
-
-struct in_turn { /* a truth, and what it adds to a total */
-	struct store_write writes[2];
-	bool ok;
-};
-
-static void *write_in_turn(void *ctx)
-{
-	struct in_turn *t = ctx;
-	struct err err;
-
-	t->ok = rig.store->ops->write_in_turn(rig.store, t->writes, 1, 2, &err);
-	return NULL;
-}
-
-/* Should that truth fail, or the process end, the stored total is right as it is. */
-static void no_other_call_counts_what_waits_for_its_truth(void **state UNUSED)
-{
-	const struct lease truth = { .name = SLICE_LIT("slow") };
-	const struct owner_total ten = { .owner = SLICE_LIT("two writers"), .pins = 10 };
-	const struct owner_total one = { .owner = ten.owner, .pins = 1 };
-	const struct store_query total = { TABLE_OWNER_TOTALS, &one, 3 };
-	const unsigned held = fake_scylla_count(&rig.server, "held");
-	struct in_turn slow = { { { .table = TABLE_LEASES, .row = &truth },
-				  { TABLE_OWNER_TOTALS, WRITE_ADD, .row = &ten } } };
-	int64_t meanwhile = 0, after = 0;
-	pthread_t thread;
-	struct err err;
-
-	fake_scylla_order(&rig.server, "fault of=leases do=hold");
-	assert_int_equal(pthread_create(&thread, NULL, write_in_turn, &slow), 0);
-	while (fake_scylla_count(&rig.server, "held") == held)
-		usleep(1000);
-	write_row(TABLE_OWNER_TOTALS, WRITE_ADD, &one);
-	assert_true(rig.store->ops->read(rig.store, &total, keep_pins, &meanwhile, &err));
-	fake_scylla_order(&rig.server, "release");
-	pthread_join(thread, NULL);
-	assert_true(slow.ok);
-	assert_true(rig.store->ops->read(rig.store, &total, keep_pins, &after, &err));
-	assert_int_equal(meanwhile, 1);
-	assert_int_equal(after, 11);
-}
-
 static int64_t set_to;
 
 static int64_t clock_as_set(struct clock *clock UNUSED)
@@ -629,8 +550,6 @@ int main(void)
 		cmocka_unit_test(what_is_asked_for_may_begin_behind_a_place_or_end_before_it),
 		cmocka_unit_test(all_pages_of_each_reading_come),
 		cmocka_unit_test(a_total_in_doubt_is_read_before_it_is_added_to),
-		cmocka_unit_test(what_comes_second_waits_for_the_first),
-		cmocka_unit_test(no_other_call_counts_what_waits_for_its_truth),
 		cmocka_unit_test(the_last_write_counts_also_when_the_clock_is_set_back),
 		cmocka_unit_test(a_statement_that_has_become_another_is_prepared_again),
 		cmocka_unit_test(a_deny_list_that_cannot_be_read_is_not_empty),
