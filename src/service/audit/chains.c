@@ -29,9 +29,10 @@ struct chains {
 	struct clock *clock;
 	struct rand *rand;
 	struct secrets *secrets;
-	pthread_mutex_t lock; /* guards the idle list and the heads */
-	struct chain *idle;
-	struct buf heads;            /* of struct head */
+	pthread_mutex_t lock; /* guards the idle lists, the count and the heads */
+	struct chain *idle[AUDIT_SHARDS];
+	uint64_t records; /* that were begun, from a random start; it selects the shard */
+	struct buf heads; /* of struct head */
 	struct event_row checkpoint; /* the key of the last one; `at` 0: there is none */
 };
 
@@ -41,6 +42,7 @@ struct chains *chains_new(struct store *store, struct clock *clock, struct rand 
 	struct chains *chains = xcalloc(1, sizeof(*chains));
 
 	*chains = (struct chains){ store, clock, rand, secrets };
+	chains->records = rand_u64(rand) % AUDIT_SHARDS * AUDIT_SHARD_RECORDS;
 	pthread_mutex_init(&chains->lock, NULL);
 	return chains;
 }
@@ -49,12 +51,13 @@ void chains_free(struct chains *chains)
 {
 	if (!chains)
 		return;
-	while (chains->idle) {
-		struct chain *chain = chains->idle;
+	for (size_t shard = 0; shard < AUDIT_SHARDS; shard++)
+		while (chains->idle[shard]) {
+			struct chain *chain = chains->idle[shard];
 
-		chains->idle = chain->next;
-		xfree(chain);
-	}
+			chains->idle[shard] = chain->next;
+			xfree(chain);
+		}
 	buf_free(&chains->heads);
 	pthread_mutex_destroy(&chains->lock);
 	xfree(chains);
@@ -78,13 +81,19 @@ static void note_head(struct chains *chains, const struct head *head)
 static struct chain *take_chain(struct chains *chains)
 {
 	struct chain *chain;
+	uint8_t shard;
 
 	pthread_mutex_lock(&chains->lock);
-	chain = chains->idle;
+	shard = (uint8_t)(chains->records++ / AUDIT_SHARD_RECORDS % AUDIT_SHARDS);
+	chain = chains->idle[shard];
 	if (chain)
-		chains->idle = chain->next;
+		chains->idle[shard] = chain->next;
 	pthread_mutex_unlock(&chains->lock);
-	return chain ? chain : xcalloc(1, sizeof(*chain));
+	if (!chain) {
+		chain = xcalloc(1, sizeof(*chain));
+		chain->shard = shard;
+	}
+	return chain;
 }
 
 static void return_chain(struct chains *chains, struct chain *chain)
@@ -95,8 +104,8 @@ static void return_chain(struct chains *chains, struct chain *chain)
 	pthread_mutex_lock(&chains->lock);
 	if (head.seq > 0)
 		note_head(chains, &head);
-	chain->next = chains->idle;
-	chains->idle = chain;
+	chain->next = chains->idle[chain->shard];
+	chains->idle[chain->shard] = chain;
 	pthread_mutex_unlock(&chains->lock);
 }
 
@@ -120,7 +129,7 @@ static void advance(struct chains *chains, struct chain *chain)
 	    audit_hour_start(at) != audit_hour_start(now)) {
 		uint64_t id = rand_u64(chains->rand);
 
-		*chain = (struct chain){ .shard = id % AUDIT_SHARDS };
+		*chain = (struct chain){ .shard = chain->shard };
 		snprintf(chain->id, sizeof(chain->id), "%016" PRIx64, id);
 		id = htobe64(id);
 		memcpy(chain->unique, &id, sizeof(id));

@@ -10,6 +10,10 @@
 #include "service/audit/record.h"
 #include "service/secrets.h"
 
+/* Concurrent records share a shard, so that a cluster store writes them in one request.  The next shard follows
+ * after so many, which keeps the partitions as small as if all were used at once. */
+#define AUDIT_SHARD_RECORDS 4096
+
 struct chains;
 
 /* `secrets` may be NULL. */

@@ -83,6 +83,19 @@ static int tear_down(void **state)
 	return 0;
 }
 
+/* Moves the writers on through the shards. */
+static void skip_records(struct chains *chains, size_t n)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct event_row row;
+
+	while (n-- > 0)
+		chains_end(chains,
+			   chains_begin(chains, SLICE_LIT(OWNER), SLICE_LIT("{\"n\":0}"), mem,
+					&row),
+			   false);
+}
+
 static void write_audit_records(struct fixture *fx)
 {
 	struct chains *chains = chains_new(fx->store, &fx->clock.base, &seeded.base, NULL);
@@ -90,9 +103,11 @@ static void write_audit_records(struct fixture *fx)
 	struct chain *held[WRITERS];
 	struct err err;
 
-	for (size_t i = 0; i < WRITERS; i++)
+	for (size_t i = 0; i < WRITERS; i++) {
 		held[i] = chains_begin(chains, SLICE_LIT(OWNER), SLICE_LIT("{\"n\":1}"), fx->mem,
 				       &rows[i]);
+		skip_records(chains, AUDIT_SHARDS * AUDIT_SHARD_RECORDS / WRITERS);
+	}
 	MUST(store_append(fx->store, rows, WRITERS, &err));
 	for (size_t i = 0; i < WRITERS; i++)
 		chains_end(chains, held[i], true);
