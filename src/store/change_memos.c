@@ -5,8 +5,9 @@
 #include "store/damage_index.h"
 #include "store/upgrade_state.h"
 
-#define MEMO_TEXT_MAX 4096            /* bytes */
-#define UNPLANNED_US  (10 * US_PER_S) /* a memo waits this long for the planner */
+#define MEMO_TEXT_MAX 4096 /* bytes */
+#define UNPLANNED_US \
+	(10 * US_PER_S) /* in an embedded store, a memo waits this long for the planner */
 
 void store_remember_changes(struct store *store)
 {
@@ -15,11 +16,17 @@ void store_remember_changes(struct store *store)
 	store->remembers = store->memos != NULL;
 }
 
-struct deferred_work store_deferred(struct store *store, size_t limit, struct arena *mem)
+void store_set_planned_shards(struct store *store, uint64_t shards)
+{
+	store->unplanned_shards = ~shards;
+}
+
+struct deferred_work store_deferred(struct store *store, uint64_t shards, size_t limit,
+				    struct arena *mem)
 {
 	if (!store->memos)
 		return (struct deferred_work){ .next_us = INT64_MAX };
-	return memos_due(store->memos, clock_mono_us(store->options.clock), limit, mem);
+	return memos_due(store->memos, shards, clock_mono_us(store->options.clock), limit, mem);
 }
 
 static int compare_peers(const void *a, const void *b)
@@ -54,6 +61,13 @@ static bool remembers(struct store *store)
 	return store->remembers && store_upgrade_finished(store);
 }
 
+static size_t memos_max(const struct store *store)
+{
+	if (store->options.memos_max > 0)
+		return store->options.memos_max;
+	return store_serial(store) ? MEMOS_MAX_EMBEDDED : MEMOS_MAX;
+}
+
 /* Of the parts of a record that can be long. */
 static size_t text_bytes(const struct fact *fact)
 {
@@ -82,7 +96,9 @@ static bool is_small(const struct cid_view *view)
 bool memo_recall(struct changing *c, struct target *t, bool doubted)
 {
 	const struct memo *memo =
-		c->store->memos ? memos_take(c->store->memos, t->cid, c->mem) : NULL;
+		c->store->memos
+			? memos_take(c->store->memos, bucket_shard(t->bucket), t->cid, c->mem)
+			: NULL;
 
 	t->owed = memo && memo->owed;
 	if (!memo || doubted || !c->call->recall || !store_can_keep(&memo->standing, c->now_us) ||
@@ -104,8 +120,9 @@ const struct deferral *memo_deferral(struct changing *c, const struct target *t,
 	deferral->owed = t->owed;
 	if (t->memo)
 		deferral->standing = t->memo->standing;
-	deferral->allowed = !doubted && is_small(&t->view) &&
-			    (t->memo || (!t->owed && memos_count(c->store->memos) < MEMOS_MAX));
+	deferral->allowed =
+		!doubted && is_small(&t->view) &&
+		(t->memo || (!t->owed && memos_count(c->store->memos) < memos_max(c->store)));
 	/* If the memo were dropped, nothing would show that a row of these lists must be deleted. */
 	deferral->allowed &= !damage_may_be_listed(&t->view);
 	return deferral;
@@ -160,21 +177,30 @@ static bool planner_follows(const struct changing *c, const struct target *t)
 
 	for (size_t i = 0; i < t->change.n_facts; i++)
 		worth |= t->change.facts[i].kind == FACT_END;
-	return c->call->remember && worth && !change_empty(&t->change) && remembers(c->store) &&
-	       is_small(&t->after) && memos_count(c->store->memos) < MEMOS_MAX / 2;
+	if (!c->call->remember || !worth || change_empty(&t->change))
+		return false;
+	if (c->store->unplanned_shards >> bucket_shard(t->bucket) & 1)
+		return false;
+	return remembers(c->store) && is_small(&t->after) &&
+	       memos_count(c->store->memos) < memos_max(c->store) / 2;
 }
 
 void memo_keep(struct changing *c, const struct target *t)
 {
 	int64_t mono = clock_mono_us(c->store->options.clock);
-	struct memo memo = { .view = t->after, .row = t->row, .owed = t->deferred };
+	struct memo memo = { .shard = bucket_shard(t->bucket),
+			     .view = t->after,
+			     .row = t->row,
+			     .owed = t->deferred };
 
 	if (t->disturbed || !(t->change.keep || planner_follows(c, t)))
 		return;
 	memo.standing = t->cover;
 	if (t->raised_floor)
 		memo.view.floor = t->top;
-	memo.until_us = mono + (t->change.keep ? WAKE_MARGIN_US : UNPLANNED_US);
+	/* On a cluster a hint finds its memo for as long as the wake row allows the short path. */
+	memo.until_us =
+		mono + (t->change.keep || !store_serial(c->store) ? WAKE_MARGIN_US : UNPLANNED_US);
 	if (t->deferred) {
 		memo.derived = t->memo ? t->memo->derived : t->view;
 		memo.until_us = mono + t->change.defer_us;

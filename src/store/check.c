@@ -537,7 +537,8 @@ bool cids_mend(struct store *store, const struct slice *cids, size_t n, bool dry
 		store_hold(store, buckets, some);
 		if (!dry_run && store->ops->memos) /* they must stay exact */
 			for (size_t k = 0; k < some; k++)
-				memos_take(store->memos, cids[i + k], mem);
+				memos_take(store->memos, bucket_shard(buckets[k]), cids[i + k],
+					   mem);
 		ok = mend_together(store, views, some, dry_run, mem, mended + i, err);
 		store_let_go(store, buckets, some);
 	}

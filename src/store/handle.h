@@ -30,12 +30,14 @@ struct store {
 	struct created *created;
 	struct memos *memos; /* the back end's if it has any; NULL: nothing is remembered */
 	bool remembers;      /* it adds to them */
-	store_status_fn *status_changed; /* may be NULL */
+	_Atomic uint64_t unplanned_shards; /* whose hints go to other servers */
+	store_status_fn *status_changed;   /* may be NULL */
 	void *status_ctx;
 	store_end_fn *record_end; /* may be NULL */
 
 	pthread_mutex_t mutex;          /* of all below */
 	uint64_t made[VERSION_STRIPES]; /* highest version given for the buckets of a stripe */
+	uint64_t wake_times[VERSION_STRIPES]; /* likewise, the last of store_wake_time() */
 	int64_t doubted_until
 		[VERSION_STRIPES]; /* monotonic us; in a cluster: until then what follows
 						   from the CIDs of a stripe may be wrong */

@@ -6,7 +6,8 @@
 #include "base/alloc.h"
 #include "store/row_pack.h"
 
-#define SLOTS         4096
+#define SHARD_SLOTS   ((size_t)256)
+#define SLOTS         (SHARDS * SHARD_SLOTS)
 #define SCAN_PAUSE_US (100 * US_PER_MS)
 #define MEMO_BYTES    512 /* a usual one fits */
 
@@ -25,7 +26,7 @@ struct memos {
 	pthread_mutex_t lock;
 	struct entry *slots[SLOTS];
 	size_t n, n_owed;
-	int64_t scan_at; /* mono */
+	int64_t scan_at[SHARDS]; /* mono */
 };
 
 struct memos *memos_new(void)
@@ -33,7 +34,8 @@ struct memos *memos_new(void)
 	struct memos *memos = xcalloc(1, sizeof(*memos));
 
 	pthread_mutex_init(&memos->lock, NULL);
-	memos->scan_at = INT64_MAX;
+	for (unsigned shard = 0; shard < SHARDS; shard++)
+		memos->scan_at[shard] = INT64_MAX;
 	return memos;
 }
 
@@ -74,9 +76,9 @@ static struct slice cid_of(const struct entry *entry)
 	return SLICE_OF(entry->bytes, entry->cid_len);
 }
 
-static struct entry **place_of(struct memos *memos, struct slice cid)
+static struct entry **place_of(struct memos *memos, unsigned shard, struct slice cid)
 {
-	struct entry **at = &memos->slots[slice_hash(cid) % SLOTS];
+	struct entry **at = &memos->slots[shard * SHARD_SLOTS + slice_hash(cid) % SHARD_SLOTS];
 
 	while (*at && !slice_eq(cid_of(*at), cid))
 		at = &(*at)->next;
@@ -146,13 +148,14 @@ static struct slice rows_of(const struct entry *entry)
 	return SLICE_OF(entry->bytes + entry->cid_len, entry->len - entry->cid_len);
 }
 
-static const struct memo *memo_of(const struct entry *entry, struct arena *mem)
+static const struct memo *memo_of(const struct entry *entry, unsigned shard, struct arena *mem)
 {
 	struct memo *memo = arena_new_of(mem, struct memo);
 	struct fact *facts = arena_new_array(mem, struct fact, entry->n_facts);
 	struct slice cid = arena_copy(mem, cid_of(entry)), packed = arena_copy(mem, rows_of(entry));
 
-	*memo = (struct memo){ .owed = entry->owed,
+	*memo = (struct memo){ .shard = shard,
+			       .owed = entry->owed,
 			       .spends = entry->spends,
 			       .until_us = entry->until_us };
 	memo->standing =
@@ -189,31 +192,32 @@ void memos_put(struct memos *memos, const struct memo *memo)
 	struct entry *entry = entry_of(memo), **at;
 
 	pthread_mutex_lock(&memos->lock);
-	at = place_of(memos, memo->view.cid);
+	at = place_of(memos, memo->shard, memo->view.cid);
 	if (*at)
 		xfree(unlink_entry(memos, at));
 	entry->next = *at;
 	*at = entry;
 	memos->n++;
 	memos->n_owed += memo->owed;
-	if (memo->until_us < memos->scan_at)
-		memos->scan_at = memo->until_us;
+	if (memo->until_us < memos->scan_at[memo->shard])
+		memos->scan_at[memo->shard] = memo->until_us;
 	pthread_mutex_unlock(&memos->lock);
 }
 
-const struct memo *memos_take(struct memos *memos, struct slice cid, struct arena *mem)
+const struct memo *memos_take(struct memos *memos, unsigned shard, struct slice cid,
+			      struct arena *mem)
 {
 	struct entry *entry = NULL, **at;
 	const struct memo *memo;
 
 	pthread_mutex_lock(&memos->lock);
-	at = place_of(memos, cid);
+	at = place_of(memos, shard, cid);
 	if (*at)
 		entry = unlink_entry(memos, at);
 	pthread_mutex_unlock(&memos->lock);
 	if (!entry)
 		return NULL;
-	memo = memo_of(entry, mem);
+	memo = memo_of(entry, shard, mem);
 	xfree(entry);
 	return memo;
 }
@@ -240,7 +244,7 @@ void memos_hurry(struct memos *memos, uint32_t peer_no)
 	for (size_t slot = 0; slot < SLOTS; slot++)
 		for (struct entry *e = memos->slots[slot]; e; e = e->next)
 			if (lacks_rows_on(e, peer_no, mem))
-				e->until_us = memos->scan_at = 0;
+				e->until_us = memos->scan_at[slot / SHARD_SLOTS] = 0;
 	pthread_mutex_unlock(&memos->lock);
 }
 
@@ -309,27 +313,40 @@ static int64_t scan_slot(struct memos *memos, struct entry **at, struct scan *s)
 	return earliest;
 }
 
-struct deferred_work memos_due(struct memos *memos, int64_t now_us, size_t limit, struct arena *mem)
+/* Returns when to scan the shard again.  A listed CID is listed again if its pass fails before it takes the memo. */
+static int64_t scan_shard(struct memos *memos, unsigned shard, struct scan *s)
+{
+	const int64_t paused = s->now_us + SCAN_PAUSE_US;
+	const size_t listed = s->due.n;
+	int64_t earliest = INT64_MAX;
+
+	if (!s->due.at)
+		s->due.at = arena_new_array(s->mem, struct slice, s->limit);
+	for (size_t i = 0; i < SHARD_SLOTS; i++) {
+		int64_t at = scan_slot(memos, &memos->slots[shard * SHARD_SLOTS + i], s);
+
+		earliest = at < earliest ? at : earliest;
+	}
+	if (earliest > s->now_us && (s->due.n > listed || earliest < paused))
+		return paused;
+	return earliest;
+}
+
+struct deferred_work memos_due(struct memos *memos, uint64_t shards, int64_t now_us, size_t limit,
+			       struct arena *mem)
 {
 	struct scan s = { .now_us = now_us, .limit = limit, .mem = mem };
-	int64_t next_us;
+	int64_t next_us = INT64_MAX;
 
 	pthread_mutex_lock(&memos->lock);
-	if (now_us >= memos->scan_at) {
-		/* A listed CID is listed again if its pass fails before it takes the memo. */
-		int64_t earliest = INT64_MAX, paused = now_us + SCAN_PAUSE_US;
-
-		s.due.at = arena_new_array(mem, struct slice, limit);
-		for (size_t i = 0; i < SLOTS; i++) {
-			int64_t at = scan_slot(memos, &memos->slots[i], &s);
-
-			earliest = at < earliest ? at : earliest;
-		}
-		if (earliest > now_us && (s.due.n > 0 || earliest < paused))
-			earliest = paused;
-		memos->scan_at = earliest;
+	for (unsigned shard = 0; shard < SHARDS; shard++) {
+		if (!(shards >> shard & 1))
+			continue;
+		if (now_us >= memos->scan_at[shard] && s.due.n < limit)
+			memos->scan_at[shard] = scan_shard(memos, shard, &s);
+		if (memos->scan_at[shard] < next_us)
+			next_us = memos->scan_at[shard];
 	}
-	next_us = memos->scan_at;
 	pthread_mutex_unlock(&memos->lock);
 	return (struct deferred_work){
 		.cids = s.due, .spent = s.spent, .n_spent = s.n_spent, .next_us = next_us

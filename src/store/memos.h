@@ -10,11 +10,13 @@
 
 #include "store/store.h"
 
-#define MEMOS_MAX       8192
-#define MEMO_FACTS_MAX  8
-#define MEMO_COPIES_MAX 8
+#define MEMOS_MAX          65536 /* on a cluster: the pins and the removals of half a minute */
+#define MEMOS_MAX_EMBEDDED 8192
+#define MEMO_FACTS_MAX     8
+#define MEMO_COPIES_MAX    8
 
 struct memo {
+	unsigned shard;              /* of the CID */
 	struct cid_view view;        /* as last written */
 	struct cid_view derived;     /* the view that the derived rows follow from */
 	const struct owner_pin *row; /* as stored, if the CID has one request; or NULL */
@@ -38,7 +40,8 @@ size_t memos_count(struct memos *memos);
 void memos_put(struct memos *memos, const struct memo *memo);
 
 /* Removes the memo of a CID, and returns a copy in `mem`; NULL if there is none. */
-const struct memo *memos_take(struct memos *memos, struct slice cid, struct arena *mem);
+const struct memo *memos_take(struct memos *memos, unsigned shard, struct slice cid,
+			      struct arena *mem);
 
 /* The peer of every desired copy that is open and has no derived rows yet, in any order. */
 uint32_t *memos_open_peers(struct memos *memos, struct arena *mem, size_t *n);
@@ -46,6 +49,6 @@ uint32_t *memos_open_peers(struct memos *memos, struct arena *mem, size_t *n);
 /* Makes the rows of those copies due now, if they are on this peer. */
 void memos_hurry(struct memos *memos, uint32_t peer_no);
 
-/* Returns up to `limit` CIDs whose rows are due, and drops the other memos whose time is over. */
-struct deferred_work memos_due(struct memos *memos, int64_t now_us, size_t limit,
+/* Returns up to `limit` CIDs of `shards` whose rows are due, and drops their other memos whose time is over. */
+struct deferred_work memos_due(struct memos *memos, uint64_t shards, int64_t now_us, size_t limit,
 			       struct arena *mem);

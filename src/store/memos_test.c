@@ -30,12 +30,12 @@ static void a_memo_is_taken_once_and_replaces_the_one_before(void **state UNUSED
 	put(memos, "a", true, 2);
 	put(memos, "b", false, 3);
 	assert_int_equal(memos_count(memos), 2);
-	memo = memos_take(memos, SLICE_LIT("a"), mem);
+	memo = memos_take(memos, 0, SLICE_LIT("a"), mem);
 	assert_int_equal(memo->until_us, 2);
 	assert_int_equal(memo->view.copies[1].peer_no, 2);
 	assert_int_equal(memo->derived.n_copies, 1);
-	assert_null(memos_take(memos, SLICE_LIT("a"), mem));
-	assert_int_equal(memos_take(memos, SLICE_LIT("b"), mem)->derived.n_copies, 2);
+	assert_null(memos_take(memos, 0, SLICE_LIT("a"), mem));
+	assert_int_equal(memos_take(memos, 0, SLICE_LIT("b"), mem)->derived.n_copies, 2);
 }
 
 static void owed_rows_stay_due_until_they_are_taken(void **state UNUSED)
@@ -48,25 +48,44 @@ static void owed_rows_stay_due_until_they_are_taken(void **state UNUSED)
 	put(memos, "b", true, US_PER_S);
 	put(memos, "unused", false, US_PER_S);
 	put(memos, "later", true, US_PER_MIN);
-	due = memos_due(memos, US_PER_S - 1, 1, mem);
+	due = memos_due(memos, SHARDS_ALL, US_PER_S - 1, 1, mem);
 	assert_int_equal(due.cids.n, 0);
 	assert_int_equal(due.next_us, US_PER_S);
 
-	due = memos_due(memos, due.next_us, 1, mem);
+	due = memos_due(memos, SHARDS_ALL, due.next_us, 1, mem);
 	assert_int_equal(due.cids.n, 1);
 	assert_int_equal(due.n_spent, 0);
 	assert_int_equal(due.next_us, US_PER_S); /* one more is waiting */
 	assert_int_equal(memos_count(memos), 3);
-	assert_non_null(memos_take(memos, due.cids.at[0], mem));
+	assert_non_null(memos_take(memos, 0, due.cids.at[0], mem));
 
-	due = memos_due(memos, due.next_us, 9, mem);
+	due = memos_due(memos, SHARDS_ALL, due.next_us, 9, mem);
 	assert_int_equal(due.cids.n, 1);
-	due = memos_due(memos, due.next_us, 9, mem);
+	due = memos_due(memos, SHARDS_ALL, due.next_us, 9, mem);
 	assert_int_equal(due.cids.n, 1);
-	assert_non_null(memos_take(memos, due.cids.at[0], mem));
-	due = memos_due(memos, due.next_us, 9, mem);
+	assert_non_null(memos_take(memos, 0, due.cids.at[0], mem));
+	due = memos_due(memos, SHARDS_ALL, due.next_us, 9, mem);
 	assert_int_equal(due.cids.n, 0);
 	assert_int_equal(due.next_us, US_PER_MIN);
+}
+
+static void only_the_given_shards_are_scanned(void **state UNUSED)
+{
+	CLEANUP(memos_free) struct memos *memos = memos_new();
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct memo other = {
+		.shard = 5, .view.cid = SLICE_LIT("other"), .owed = true, .until_us = 1
+	};
+	struct deferred_work due;
+
+	put(memos, "later", true, US_PER_MIN);
+	memos_put(memos, &other);
+	due = memos_due(memos, 1, US_PER_S, 9, mem);
+	assert_int_equal(due.cids.n, 0);
+	assert_int_equal(due.next_us, US_PER_MIN);
+	due = memos_due(memos, 1 << 5, US_PER_S, 9, mem);
+	assert_int_equal(due.cids.n, 1);
+	assert_non_null(memos_take(memos, 5, due.cids.at[0], mem));
 }
 
 int main(void)
@@ -74,6 +93,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_memo_is_taken_once_and_replaces_the_one_before),
 		cmocka_unit_test(owed_rows_stay_due_until_they_are_taken),
+		cmocka_unit_test(only_the_given_shards_are_scanned),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

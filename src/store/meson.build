@@ -57,6 +57,8 @@ foreach t : ['created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'fallba
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store, cmocka]), suite: 'unit')
 endforeach
+test('store/shard', executable('store_shard_test', 'shard_test.c',
+  dependencies: [store, store_mem, cmocka]), suite: 'unit')
 test('store/roster', executable('store_roster_test', 'roster_test.c',
   dependencies: [store, store_mem, cmocka, threads]), suite: 'unit')
 test('store/stripes', executable('store_stripes_test', 'scylla/stripes_test.c',

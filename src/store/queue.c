@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <endian.h>
 
+#include "model/version.h"
 #include "store/handle.h"
 
 static uint32_t units_of(int64_t us, int64_t unit)
@@ -170,6 +171,37 @@ bool store_shard_wakes(struct store *store, uint64_t shards, int64_t from_us, in
 	};
 
 	return read_rows(store, &query, read_shards, mem, out, n, err);
+}
+
+/* A partition holds a quarter of a second.  A window takes 200 ms of it, and busy CIDs may use the rest. */
+#define WAKE_PACKING 20
+#define WAKE_SLACK_US \
+	(250 * US_PER_MS) /* so that unique times do not pass the one that was asked for */
+
+int64_t store_wake_time(struct store *store, const struct slice *cids, size_t n, int64_t at_us)
+{
+	const int64_t in_window_us = (at_us - WAKE_SLACK_US) % WAKE_WINDOW_US;
+	const int64_t packed_us =
+		at_us - WAKE_SLACK_US - in_window_us + in_window_us / WAKE_PACKING;
+	bool used[VERSION_STRIPES] = { 0 };
+	uint64_t last = 0, due;
+
+	if (store_serial(store))
+		return at_us;
+	for (size_t i = 0; i < n; i++)
+		used[store_bucket(store, cids[i]) % VERSION_STRIPES] = true;
+	pthread_mutex_lock(&store->mutex);
+	/* A time far ahead is from before the clock was set back. */
+	for (size_t i = 0; i < VERSION_STRIPES; i++)
+		if (used[i] && store->wake_times[i] > last &&
+		    store->wake_times[i] < (uint64_t)(at_us + WAKE_WINDOW_US))
+			last = store->wake_times[i];
+	due = version_next(last, packed_us, store->options.instance);
+	for (size_t i = 0; i < VERSION_STRIPES; i++)
+		if (used[i])
+			store->wake_times[i] = due;
+	pthread_mutex_unlock(&store->mutex);
+	return (int64_t)due;
 }
 
 static bool write_wakes(struct store *store, const struct wake *wakes, size_t n,

@@ -44,3 +44,27 @@ static inline uint64_t shards_settled(const struct shard_source *source)
 	return source->settled ? source->settled(source->ctx) & shards_owned(source)
 			       : shards_owned(source);
 }
+
+/* A role divides its shards among lanes, which work concurrently.  Shard `s` is in lane `s % count`, so
+ * a server's contiguous shards spread over all of its lanes. */
+struct shard_lane {
+	unsigned index;
+	unsigned count; /* 0: one */
+};
+
+/* The lane of a shard among `count`. */
+static inline unsigned lane_of_shard(unsigned shard, unsigned count)
+{
+	return count > 1 ? shard % count : 0;
+}
+
+/* The set of shards in a lane. */
+uint64_t lane_shards(struct shard_lane lane);
+
+#define LANE_NAME_MAX 16
+
+/* "lane 3", as the subject of a job; empty for the only lane. */
+void lane_name(struct shard_lane lane, char out[LANE_NAME_MAX]);
+
+/* How many lanes a role needs to keep a cluster busy: a power of two, at most SHARDS. */
+unsigned lanes_for(unsigned processors);

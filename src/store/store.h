@@ -51,6 +51,7 @@ struct store_options {
 				all stores have */
 	size_t scan_budget;  /* rows that one page or count may read; 0: PIN_SCAN_BUDGET */
 	int64_t write_us;    /* in a cluster: how long a write may be under way */
+	size_t memos_max;    /* CIDs that it remembers; 0: the default of the back end */
 };
 
 /* Takes over `backend`.  Makes the cluster key and the store id if the store is
@@ -238,6 +239,9 @@ bool store_change_with(struct store *store, const struct change_call *call, stru
  * change, in a process that goes on to call store_deferred(). */
 void store_remember_changes(struct store *store);
 
+/* Names the shards whose hints this process takes; at first all.  New requests in others are not remembered. */
+void store_set_planned_shards(struct store *store, uint64_t shards);
+
 #define WAKE_MARGIN_US (30 * US_PER_S)
 
 /* Whether a wake row is due so late that it still covers what is written now. */
@@ -254,8 +258,9 @@ struct deferred_work {
 	int64_t next_us; /* the monotonic time to ask again, or INT64_MAX */
 };
 
-/* What is due of the CIDs that the handle remembers, with up to `limit` CIDs. */
-struct deferred_work store_deferred(struct store *store, size_t limit, struct arena *mem);
+/* What is due of the CIDs that the handle remembers in `shards`, with up to `limit` CIDs. */
+struct deferred_work store_deferred(struct store *store, uint64_t shards, size_t limit,
+				    struct arena *mem);
 
 /* The peer of each new copy that store_open_copies() lacks because this handle defers its row; sorted. */
 const uint32_t *store_deferred_copies(struct store *store, struct arena *mem, size_t *n);
@@ -496,6 +501,12 @@ bool store_wakes(struct store *store, int64_t from_us, int64_t until, const stru
 bool store_shard_wakes(struct store *store, uint64_t shards, int64_t from_us, int64_t until,
 		       const struct wake *after, size_t limit, struct arena *mem, struct wake **out,
 		       size_t *n, struct err *err) MUST_CHECK;
+
+/* When a wake row for these CIDs is to be due, if it must be by about `at_us`.  A cluster packs the rows of
+ * WAKE_WINDOW_US into one partition for each shard, so that few requests delete them.  Their times are then up to
+ * so much earlier, and differ from those that any process has given the same CIDs. */
+#define WAKE_WINDOW_US (4 * US_PER_S)
+int64_t store_wake_time(struct store *store, const struct slice *cids, size_t n, int64_t at_us);
 
 /* Adds wake rows without any other change (peers went or came, operator's wish). */
 bool store_wake(struct store *store, const struct wake *wakes, size_t n,

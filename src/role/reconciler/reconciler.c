@@ -246,7 +246,7 @@ static bool write_deferred(struct reconciler *r, struct err *err)
 
 	if (!hurry_leaving_peers(r, err))
 		return false;
-	work = store_deferred(r->options.replan.store, r->options.batch_max, r->mem);
+	work = store_deferred(r->options.replan.store, SHARDS_ALL, r->options.batch_max, r->mem);
 	r->deferred_at = work.next_us;
 	/* The row of a request that is older stays, because a walk may have missed its copy. */
 	for (size_t i = 0; i < work.n_spent; i++)

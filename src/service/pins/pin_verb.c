@@ -302,6 +302,7 @@ static void begin_change(struct verb_call *v, struct change *change, struct pin_
 	*change->hint = (struct bus_msg){
 		.topic = BUS_PIN_REQUEST,
 		.cid = group->cid,
+		.owner = v->call->owner,
 		.due_at = wake->due_at,
 		.cause = wake->cause,
 	};
@@ -324,13 +325,22 @@ static bool decide_only(struct change *changes, size_t n, struct err *err)
 	return true;
 }
 
+static int64_t wake_time(struct verb_call *v, struct pin_item **items, size_t n)
+{
+	struct slice *cids = arena_new_array(v->mem, struct slice, n);
+
+	for (size_t i = 0; i < n; i++)
+		cids[i] = items[i]->cid;
+	return store_wake_time(v->pins->options.store, cids, n, v->now_us + PINS_WAKE_US);
+}
+
 bool verb_change_items(struct verb_call *v, struct pin_item **items, size_t n, struct err *err)
 {
 	struct change *changes = arena_new_array(v->mem, struct change, n);
 	struct slice *cids = arena_new_array(v->mem, struct slice, n);
 	void **ctxs = arena_new_array(v->mem, void *, n);
 	const struct wake wake = {
-		.due_at = v->now_us + PINS_WAKE_US,
+		.due_at = wake_time(v, items, n),
 		.cause = items[0]->verb == VERB_RETRY ? WAKE_RETRY : WAKE_REQUEST,
 	};
 	struct change_call call = {
@@ -441,7 +451,7 @@ static void give_up(struct verb_call *v)
 	}
 }
 
-struct announcement { /* one block: the messages, then their CIDs */
+struct announcement { /* one block: the messages, then their owner and their CIDs */
 	struct bus *bus;
 	size_t n;
 	struct bus_msg msgs[];
@@ -461,6 +471,7 @@ static void announce_durable(void *ctx, const struct err *failed)
 static void announce(struct verb_call *v, uint64_t mark)
 {
 	size_t bytes = sizeof(struct announcement) + v->n_hints * sizeof(struct bus_msg);
+	struct slice owner = v->call->owner;
 	struct announcement *a;
 	uint8_t *to;
 
@@ -468,14 +479,17 @@ static void announce(struct verb_call *v, uint64_t mark)
 		return;
 	for (size_t i = 0; i < v->n_hints; i++)
 		bytes += v->hints[i].cid.len;
-	a = xmalloc(bytes);
+	a = xmalloc(bytes + owner.len);
 	a->bus = v->pins->options.bus;
 	a->n = v->n_hints;
 	to = (uint8_t *)&a->msgs[a->n];
+	owner.ptr = memcpy(to, owner.ptr, owner.len);
+	to += owner.len;
 	for (size_t i = 0; i < a->n; i++) {
 		struct slice cid = v->hints[i].cid;
 
 		a->msgs[i] = v->hints[i];
+		a->msgs[i].owner = owner;
 		memcpy(to, cid.ptr, cid.len);
 		a->msgs[i].cid = SLICE_OF(to, cid.len);
 		to += cid.len;
