@@ -9,7 +9,8 @@ struct item {
 	size_t wakes_cap, observed_cap;
 };
 
-#define SLOTS 512
+#define SLOTS            512
+#define MESSAGES_PER_CID 8 /* on average, at most */
 
 struct batch {
 	struct arena *mem;
@@ -114,6 +115,28 @@ void batch_set_swept(struct batch *batch, size_t item)
 void batch_set_deferred(struct batch *batch, size_t item)
 {
 	batch->order[item]->item.deferred = true;
+}
+
+bool batch_fill(struct batch *batch, const struct batch_source *source, size_t max,
+		struct batch_filled *out, struct err *err)
+{
+	*out = (struct batch_filled){ .more = true };
+	while (out->more && batch->n < max && out->messages < MESSAGES_PER_CID * max) {
+		const size_t room = max - batch->n;
+		size_t n;
+
+		if (!bus_take(source->bus, source->topic, source->lane, room, source->collect,
+			      batch, &n, err))
+			return false;
+		out->messages += n;
+		out->more = n == room;
+	}
+	/* The other reports of the last CID would otherwise need a pass of their own. */
+	if (out->more && batch->n > 0)
+		out->messages +=
+			bus_take_cid(source->bus, source->topic,
+				     batch->order[batch->n - 1]->item.cid, source->collect, batch);
+	return true;
 }
 
 const struct replan_item *batch_items(const struct batch *batch, size_t *n)

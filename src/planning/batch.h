@@ -20,5 +20,21 @@ void batch_set_swept(struct batch *batch, size_t item);
 /* Marks an item whose deferred rows are due. */
 void batch_set_deferred(struct batch *batch, size_t item);
 
+struct batch_source {
+	struct bus *bus;
+	enum bus_topic topic;
+	unsigned lane;
+	bus_handler *collect; /* adds a message to the batch, which is its context */
+};
+
+struct batch_filled {
+	size_t messages;
+	bool more; /* may be waiting */
+};
+
+/* Takes messages until the batch has `max` CIDs, or none waits. */
+bool batch_fill(struct batch *batch, const struct batch_source *source, size_t max,
+		struct batch_filled *out, struct err *err) MUST_CHECK;
+
 /* What was collected; valid until the next add. */
 const struct replan_item *batch_items(const struct batch *batch, size_t *n);

@@ -4,7 +4,7 @@
  * Copies go because requests end or expire, or because an operator drains a peer.  All other
  * unpins (a peer taken for dead, a surplus, a rebalance) are decisions of our own, and a
  * fault in what they rest on could empty a cluster.  Of those a pass makes no more than a
- * share of the CIDs it has looked at, but may always make a few.  (Each replanner, of which a
+ * share of the CIDs it has looked at, but may always make a few.  (Each role, of which a
  * process has three, has passes of its own.)  What is held back stays
  * pinned and is looked at again in the next pass; nothing else waits for it.
  */
@@ -22,7 +22,7 @@ struct guard_bounds {
 	int64_t window_us; /* a pass */
 };
 
-struct guard {            /* of one thread; all zero at first */
+struct guard {            /* of one role (replan_role.h); all zero at first */
 	int64_t pass_end; /* mono */
 	uint64_t seen, given_up;
 	bool told; /* for callers: that this pass holds something back was logged */

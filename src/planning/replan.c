@@ -24,18 +24,15 @@
 struct replanner {
 	struct replan_options options;
 	struct replan_policy policy;
-	struct arena *peers_mem;
-	struct peers peers;
+	struct node_views *own_views; /* if the options name none */
+	struct replan_role *own_role; /* likewise */
+	struct cached *view;          /* the struct node_view of the next three; NULL: none yet */
+	struct peers peers;           /* `at` is a copy, which follows the reservations */
 	size_t n_zones;
-	uint64_t peer_changes; /* peer_watch_changes() before they were read */
-	int64_t peers_at;      /* mono; 0 = never loaded */
-	struct holds holds;    /* read with the peers, and in their arena */
-	bool force;
+	struct holds holds;
 	bool marked_everywhere;
-	uint64_t forgotten; /* everybody knows that facts below this version may go */
-	struct guard guard;
+	uint64_t forgotten;   /* everybody knows that facts below this version may go */
 	unsigned guard_least; /* for all shards */
-	struct spent_wakes spent;
 	struct entry_keeper entries;
 	uint64_t settled_shards; /* that no other process plans, as of this batch */
 };
@@ -74,7 +71,10 @@ struct replanner *replanner_new(const struct replan_options *options)
 	r->options = *options;
 	r->policy = *options->policy;
 	r->guard_least = r->policy.guard.least;
-	r->peers_mem = arena_new();
+	if (!options->views)
+		r->options.views = r->own_views = node_views_new();
+	if (!options->role)
+		r->options.role = r->own_role = replan_role_new();
 	r->entries.docs = (struct documents){ .store = options->store, .clock = options->clock };
 	return r;
 }
@@ -83,24 +83,26 @@ void replanner_free(struct replanner *r)
 {
 	if (!r)
 		return;
-	arena_free(r->peers_mem);
-	spent_wakes_clear(&r->spent);
+	cached_release(r->view);
+	xfree(r->peers.at);
+	node_views_free(r->own_views);
+	replan_role_free(r->own_role);
 	xfree(r);
 }
 
 void replanner_rebalance(struct replanner *r, bool on)
 {
-	r->policy.reconcile.rebalance = on;
+	r->options.role->rebalance = on;
 }
 
 void replanner_forget_peers(struct replanner *r)
 {
-	r->peers_at = 0;
+	node_views_forget(r->options.views);
 }
 
 void replanner_force(struct replanner *r, bool on)
 {
-	r->force = on;
+	r->options.role->force = on;
 }
 
 bool replanner_is_restored(const struct replanner *r)
@@ -108,43 +110,40 @@ bool replanner_is_restored(const struct replanner *r)
 	return r->holds.restored_at > 0;
 }
 
-static bool read_peers(struct replanner *r, struct err *err)
+static void adopt_view(struct replanner *r, struct cached *entry)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct peers peers;
-	struct holds holds;
+	const struct node_view *view = entry->value;
 
-	if (!peers_load(r->options.store, r->options.watch, mem, &peers, err) ||
-	    !reservations_count(r->options.reservations, &peers, err) ||
-	    !recovery_read(&(struct documents){ r->options.store, r->options.clock }, mem, &holds,
-			   err) ||
-	    (r->options.throttles && !throttles_refresh(r->options.throttles, err)))
-		return false;
-	reservations_see(r->options.reservations, &peers);
+	cached_release(r->view);
+	r->view = cached_retain(entry);
+	xfree(r->peers.at);
+	r->peers = view->peers;
+	r->peers.at = xcalloc(view->peers.n + 1, sizeof(*r->peers.at));
+	for (size_t i = 0; i < view->peers.n; i++)
+		r->peers.at[i] = view->peers.at[i];
+	r->n_zones = view->n_zones;
+	r->holds = view->holds;
 	r->policy.guard.least = guard_share(r->guard_least, shards_owned(&r->options.shards));
 	r->policy.reconcile.workers_poll =
 		!store_is_atomic(r->options.store) && store_schema_6_is_gone(r->options.store);
-	r->holds = holds;
 	r->entries.knows_owner = false;
-	r->n_zones = shortlist_count_zones(peers.at, peers.n, mem);
-	arena_free(r->peers_mem);
-	r->peers_mem = TAKE(mem);
-	r->peers = peers;
-	return true;
 }
 
 static bool refresh_peers(struct replanner *r, struct err *err)
 {
-	const uint64_t changes = peer_watch_changes(r->options.watch);
-	int64_t mono = clock_mono_us(r->options.clock);
+	const struct node_source source = { .store = r->options.store,
+					    .clock = r->options.clock,
+					    .watch = r->options.watch,
+					    .reservations = r->options.reservations,
+					    .throttles = r->options.throttles,
+					    .max_age_us = r->policy.peers_refresh_us };
+	CLEANUP(cached_release) struct cached *entry = NULL;
 
-	if (r->peers_at == 0 || changes != r->peer_changes ||
-	    mono - r->peers_at >= r->policy.peers_refresh_us) {
-		if (!read_peers(r, err))
-			return false;
-		r->peers_at = mono;
-		r->peer_changes = changes;
-	}
+	if (!node_views_get(r->options.views, &source, &entry, err))
+		return false;
+	if (entry != r->view)
+		adopt_view(r, entry);
+	r->policy.reconcile.rebalance = r->options.role->rebalance;
 	return reservations_tell(r->options.reservations, &r->peers, err);
 }
 
@@ -161,13 +160,19 @@ static bool look_at(struct replanner *r, const struct cid_view *view,
 			       &p->pending, err);
 }
 
+static bool mark_everywhere(void *store, struct err *err)
+{
+	return everywhere_mark(store, err);
+}
+
 static bool note_everywhere(struct replanner *r, const struct picture *p, struct err *err)
 {
 	for (size_t i = 0; i < p->n_requests && !r->marked_everywhere; i++) {
 		if (!p->requests[i].wanted ||
 		    p->requests[i].request->revision->rf_max != REPLICAS_EVERYWHERE)
 			continue;
-		if (!everywhere_mark(r->options.store, err))
+		if (!single_flight_run(r->options.role->marks, SLICE_LIT(""), mark_everywhere,
+				       r->options.store, err))
 			return false;
 		r->marked_everywhere = true;
 	}
@@ -239,11 +244,11 @@ static void ask_guard(struct look *look, struct reconcile_plan *plan, struct are
 	for (size_t i = 0; i < plan->n_given_up; i++)
 		if (!is_counted(look, plan->given_up[i]))
 			counted[n++] = plan->given_up[i];
-	if (n == look->n_counted || r->force)
+	if (n == look->n_counted || r->options.role->force)
 		return;
 	/* One by one, so that a CID with more surplus than a pass allows still gets its turn. */
 	look->counted = counted;
-	while (look->n_counted < n && guard_take(&r->guard, &r->policy.guard, 1))
+	while (look->n_counted < n && replan_role_give_up(r->options.role, &r->policy.guard))
 		look->n_counted++;
 	if (look->n_counted == n)
 		return;
@@ -697,16 +702,17 @@ static bool tell_workers(struct replanner *r, const struct look *looks, size_t n
 
 static void log_guarded(struct replanner *r, bool restored)
 {
-	if (!r->guard.told && restored)
+	if (!replan_role_claim_log(r->options.role))
+		return;
+	if (restored)
 		log_warn("the store was restored from a backup, so no copy is unpinned until you "
 			 "run "
 			 "`pinfold resume`; `pinfold drift --held-back` lists those that wait");
-	else if (!r->guard.told)
+	else
 		log_warn("the mass-unpin guard holds copies back, so they stay pinned: unpinning "
 			 "them would exceed both planner.guard_permille (%u) and planner.guard_min "
 			 "(%u); list them with `pinfold drift --held-back`",
 			 r->policy.guard.permille, r->policy.guard.least);
-	r->guard.told = true;
 }
 
 static void tell_events(struct replanner *r, const struct look *look)
@@ -747,6 +753,7 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 	struct look *looks = arena_new_array(mem, struct look, n);
 	void **ctxs = arena_new_array(mem, void *, n);
 	const struct change_call call = { cids, ctxs, n, .decide = decide, .recall = recall };
+	const struct node_view *view = r->view->value;
 	struct loss_check losses = { .store = r->options.store,
 				     .watch = r->options.watch,
 				     .cached = &r->peers,
@@ -754,7 +761,7 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 	CLEANUP(replan_trace_end)
 	struct replan_trace *trace = replan_trace_start(r->options.tracer, items, n, mem);
 
-	guard_see(&r->guard, &r->policy.guard, clock_mono_us(r->options.clock), n);
+	replan_role_see(r->options.role, &r->policy.guard, clock_mono_us(r->options.clock), n);
 	r->settled_shards = shards_settled(&r->options.shards);
 	for (size_t i = 0; i < n; i++) {
 		looks[i] = (struct look){ .r = r, .item = &items[i], .losses = &losses };
@@ -773,8 +780,8 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 	for (size_t i = 0; i < n; i++) {
 		replan_trace_outcome(trace, i, &looks[i].outcome);
 		tell_events(r, &looks[i]);
-		if (looks[i].spent.due_at != 0)
-			spent_wakes_add(&r->spent, &looks[i].spent);
+		if (looks[i].spent.due_at != 0 && r->options.spent)
+			spent_wakes_add(r->options.spent, &looks[i].spent, view->epoch);
 	}
 	/* A hint that cannot be sent is found in peer_open by the worker's next sync, and in
 	 * the re-check that stands in the store. */
@@ -783,10 +790,9 @@ static bool look_at_all(struct replanner *r, const struct replan_item *items, si
 	return true;
 }
 
-bool replan(struct replanner *r, const struct replan_item *items, size_t n, struct err *err)
+static bool run_pass(struct replanner *r, const struct replan_item *items, size_t n,
+		     struct err *err)
 {
-	if (n == 0)
-		return true;
 	/* What cannot be read of these is no CID's fault. */
 	if (!refresh_peers(r, err))
 		return err_wrap(err, "cannot read the nodes");
@@ -808,16 +814,16 @@ bool replan(struct replanner *r, const struct replan_item *items, size_t n, stru
 	return true;
 }
 
-void replanner_add_spent(struct replanner *r, const struct wake *row)
+bool replan(struct replanner *r, const struct replan_item *items, size_t n, struct err *err)
 {
-	spent_wakes_add(&r->spent, row);
-}
+	struct running_pass pass;
+	bool ok;
 
-bool replanner_spend_wakes(struct replanner *r, bool peers_changed, struct err *err)
-{
-	bool ok = peers_changed || store_woken(r->options.store, r->spent.at, r->spent.n, err);
-
-	spent_wakes_clear(&r->spent);
+	if (n == 0)
+		return true;
+	node_views_begin_pass(r->options.views, &pass);
+	ok = run_pass(r, items, n, err);
+	node_views_end_pass(r->options.views, &pass);
 	return ok;
 }
 
@@ -873,7 +879,7 @@ bool replan_is_idle(struct replanner *r, const struct cid_view *view, struct are
 
 void replanner_saw_idle(struct replanner *r)
 {
-	guard_see(&r->guard, &r->policy.guard, clock_mono_us(r->options.clock), 1);
+	replan_role_see(r->options.role, &r->policy.guard, clock_mono_us(r->options.clock), 1);
 }
 
 bool replan_count_moves(struct replanner *r, const struct cid_view *view, uint64_t *moves,

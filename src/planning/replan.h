@@ -7,7 +7,7 @@
  * passed, the sweep because nobody did for long.  All of them do the same thing,
  * so any of them repairs what another left undone, and none depends on a message.
  *
- * A replanner belongs to one thread.
+ * A replanner belongs to one thread.  Each lane of a role has its own.
  */
 #pragma once
 
@@ -15,7 +15,9 @@
 #include "bus/bus.h"
 #include "planning/guard.h"
 #include "planning/outcome.h"
+#include "planning/replan_role.h"
 #include "planning/reservations.h"
+#include "planning/spent_wakes.h"
 #include "planning/throttle.h"
 #include "reconcile/reconcile.h"
 #include "store/store.h"
@@ -63,6 +65,9 @@ struct replan_options {
 	const struct replan_policy *policy;
 	struct replan_events events;
 	struct shard_source shards; /* of this process; the guard's minimum is divided likewise */
+	struct node_views *views;   /* of the process; NULL: the replanner has its own */
+	struct replan_role *role;   /* likewise, of the role */
+	struct spent_wakes *spent; /* collects the wake rows of settled requests; NULL: they stay */
 };
 
 struct replanner;
@@ -90,14 +95,6 @@ struct replan_item { /* one CID to look at; slices are borrowed for the call */
 bool replan(struct replanner *r, const struct replan_item *items, size_t n,
 	    struct err *err) MUST_CHECK;
 
-/* Adds a row that store_deferred() has given back to those that replanner_spend_wakes() deletes. */
-void replanner_add_spent(struct replanner *r, const struct wake *row);
-
-/* Deletes the wake rows of requests whose copies have settled in passes of this replanner.  The caller
- * must have read the peers since those passes.  If `peers_changed`, the rows stay, because a walk over a
- * peer's copies may have missed them. */
-bool replanner_spend_wakes(struct replanner *r, bool peers_changed, struct err *err) MUST_CHECK;
-
 /* Puts right what follows from the CIDs of the items (store_repair()), and counts the rows of each
  * that were wrong.  A CID that cannot be read is logged and passed over. */
 bool replan_repair(struct store *store, const struct replan_item *items, size_t n, size_t *wrong,
@@ -112,10 +109,10 @@ bool replan_is_idle(struct replanner *r, const struct cid_view *view, struct are
  * share of. */
 void replanner_saw_idle(struct replanner *r);
 
-/* Moves copies to where a fresh placement would put them, from now on and for this
- * replanner, until called with false. */
+/* Moves copies to where a fresh placement would put them, from now on and in all lanes of
+ * this role, until called with false. */
 void replanner_rebalance(struct replanner *r, bool on);
-/* A peer went, came or was given another wish: look at them anew before the next decision. */
+/* A peer went, came or was given another wish: all lanes read the peers before their next pass. */
 void replanner_forget_peers(struct replanner *r);
 /* An operator's word: the guard lets everything pass until called with false. */
 void replanner_force(struct replanner *r, bool on);

@@ -17,21 +17,6 @@ bool waits_covers(const struct wake *standing, int64_t at_us, int64_t now_us)
 	return at_us == 0 || (standing->due_at - now_us) / 2 <= at_us - now_us;
 }
 
-void spent_wakes_add(struct spent_wakes *spent, const struct wake *wake)
-{
-	if (!spent->mem)
-		spent->mem = arena_new();
-	spent->at = arena_grow(spent->mem, spent->at, spent->n, &spent->cap, sizeof(*wake));
-	spent->at[spent->n] = *wake;
-	spent->at[spent->n++].cid = arena_copy(spent->mem, wake->cid);
-}
-
-void spent_wakes_clear(struct spent_wakes *spent)
-{
-	arena_free(spent->mem);
-	*spent = (struct spent_wakes){ 0 };
-}
-
 bool waits_put_off(struct store *store, const struct replan_item *item, int64_t now_us,
 		   struct err *err)
 {

@@ -13,16 +13,6 @@ int64_t waits_until(struct store *store, struct slice cid, int64_t at_us, int64_
 /* Whether a row that stands already is early enough for a pass at `at_us` (0: none), by that rule. */
 bool waits_covers(const struct wake *standing, int64_t at_us, int64_t now_us);
 
-struct spent_wakes { /* rows that are collected for deletion; all zero: none */
-	struct arena *mem;
-	struct wake *at;
-	size_t n, cap;
-};
-/* Adds a copy of the row. */
-void spent_wakes_add(struct spent_wakes *spent, const struct wake *wake);
-/* Frees all. */
-void spent_wakes_clear(struct spent_wakes *spent);
-
 #define WAITS_PUT_OFF_US US_PER_H /* or up to twice as long */
 
 /* For a CID that cannot be looked at: its wake rows would stay due for ever, and enough of those

@@ -15,6 +15,7 @@ role = declare_dependency(
     'reconciler/recount.c',
     'reconciler/reconciler.c',
     'reconciler/replacer.c',
+    'reconciler/report_lane.c',
     'reconciler/shared_orders.c',
     'reconciler/spread.c',
     'reconciler/sweep_count.c',

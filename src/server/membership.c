@@ -52,6 +52,7 @@ static void follow(struct server *s, const struct roster_view *view)
 
 	if (view->self != MEMBER_NONE)
 		store_set_member(s->store, view->self);
+	store_set_planned_shards(s->store, shards);
 	api_set_servers(s->api, servers);
 	s->counting.servers = servers;
 	reservations_set_servers(s->reservations, servers);
@@ -93,8 +94,10 @@ static void await_greetings(struct server *s)
 
 bool membership_start(struct server *s, struct err *err)
 {
-	const struct role_thread_options thread = { "members", s, step, .clock = &s->clock,
-						    .jobs = store_jobs(s->store) };
+	const struct role_thread_options thread = {
+		"members",        s, step, .clock = &s->clock, .jobs = store_jobs(s->store),
+		.is_urgent = true
+	};
 	int64_t due_us;
 
 	s->members = roster_new(&(struct roster_options){

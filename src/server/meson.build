@@ -16,6 +16,7 @@ server = declare_dependency(
     'follow_threads.c',
     'identity.c',
     'job_watch.c',
+    'lane_threads.c',
     'listeners.c',
     'membership.c',
     'node_threads.c',

@@ -36,7 +36,11 @@ struct server {
 	struct timekeeper *timekeeper;
 	struct bus *bus;
 	struct policies policies;
-	struct planner *planner;
+	unsigned n_lanes;                     /* of the planner, and of the reconciler */
+	uint8_t cluster_key[SIPHASH_KEY_LEN]; /* for the bus, which outlives the store */
+	struct lane_threads *lanes;
+	struct replan_role *planner_role;
+	struct node_views *node_views;
 	struct reconciler *reconciler;
 	struct ttl *ttl;
 	struct held_back *held_back;
@@ -63,7 +67,10 @@ struct server {
 	uint64_t members_version; /* that was followed last */
 	_Atomic uint64_t shards;
 	struct role_thread *fleet_thread, *members_thread, *peers_thread;
-	struct role_thread *planner_thread, *reconciler_thread, *ttl_thread, *worker_thread;
+	struct role_thread *reconciler_thread, *ttl_thread, *worker_thread;
+	struct role_thread *backlog_thread;
+	atomic_bool polls_backlog; /* that thread does */
+	bool was_behind;           /* at its last step */
 	struct pins *pins;
 	struct identity identity;
 	struct job_watch *job_watch;
@@ -81,7 +88,37 @@ struct server {
 	char url[300];
 };
 
+/* ---- server.c ---- */
+
+/* Whether all processors work for clients that wait for a reply. */
+bool requests_come_first(void *server);
+
+/* ---- lane_threads.c ---- */
+
+/* Makes a planner with these options for each lane. */
+void lanes_make(struct server *s, const struct planner_options *planner);
+
+/* Starts the threads of the planners and of the reconciler's lanes. */
+bool lanes_start(struct server *s, struct err *err) MUST_CHECK;
+
+/* Has each lane of the reconciler make a step.  The lanes have started. */
+void lanes_wake_reports(void *server);
+
+/* Ends the threads, and frees the planners. */
+void lanes_stop(struct server *s);
+
+/* ---- backlog_thread.c ---- */
+
+/* Starts to watch the backlog, on a cluster store.  The API and the hub exist. */
+bool backlog_thread_start(struct server *s, struct err *err) MUST_CHECK;
+
+/* Does nothing if it has not started. */
+void backlog_thread_stop(struct server *s);
+
 /* ---- listeners.c ---- */
+
+/* How many calls that change pins one owner may have running; 0: they are not paced. */
+unsigned listeners_calls_per_owner(const struct server *s);
 
 /* Starts all configured listeners, and sets s->url.  The API and the hub exist. */
 bool listeners_start(struct server *s, struct err *err) MUST_CHECK;

@@ -150,6 +150,7 @@ static struct replan_options replan_options(struct server *s)
 		.watch = s->watch,
 		.reservations = s->reservations,
 		.throttles = s->throttles,
+		.views = s->node_views,
 		.tracer = s->tracer,
 		.instance = instance(s),
 		.policy = &s->policies.replan,
@@ -166,12 +167,13 @@ static struct replan_options replan_options(struct server *s)
 	};
 }
 
-/* All processors work for clients who wait for a reply. */
-static bool requests_come_first(void *ctx)
+/* On a cluster store the handlers mostly wait for the network. */
+bool requests_come_first(void *server)
 {
-	struct server *s = ctx;
+	struct server *s = server;
 
-	return atomic_load_explicit(&s->at_work, memory_order_relaxed) >= s->processors;
+	return store_is_atomic(s->store) &&
+	       atomic_load_explicit(&s->at_work, memory_order_relaxed) >= s->processors;
 }
 
 static void stir_ttl(void *server)
@@ -188,14 +190,14 @@ static void make_deciders(struct server *s)
 	const struct replan_options replan = replan_options(s);
 
 	store_remember_changes(s->store);
-	s->planner = planner_new(
-		&(struct planner_options){ .replan = replan,
-					   .poll_us = c->planner.poll_us,
-					   .polls_less_when_idle = c->planner.poll_is_default,
-					   .stir = store_is_atomic(s->store) ? NULL : stir_ttl,
-					   .stir_ctx = s,
-					   .shards = replan.shards,
-					   .batch_max = (size_t)c->planner.batch });
+	lanes_make(s,
+		   &(struct planner_options){ .replan = replan,
+					      .poll_us = c->planner.poll_us,
+					      .polls_less_when_idle = c->planner.poll_is_default,
+					      .stir = store_is_atomic(s->store) ? NULL : stir_ttl,
+					      .stir_ctx = s,
+					      .shards = replan.shards,
+					      .batch_max = (size_t)c->planner.batch });
 	s->reconciler = reconciler_new(
 		&(struct reconciler_options){ .replan = replan,
 					      .unplaced = s->unplaced,
@@ -204,6 +206,9 @@ static void make_deciders(struct server *s)
 					      .pace_us = c->planner.pace_us,
 					      .must_wait = requests_come_first,
 					      .must_wait_ctx = s,
+					      .lanes = s->n_lanes,
+					      .wake_lanes = lanes_wake_reports,
+					      .wake_lanes_ctx = s,
 					      .sweep_max = SWEEP_CIDS,
 					      .budget = (uint64_t)c->planner.sweep_budget,
 					      .index_share = (unsigned)c->planner.index_share,
@@ -213,11 +218,6 @@ static void make_deciders(struct server *s)
 						.is_stirred = !store_is_atomic(s->store),
 						.shards = replan.shards,
 						.batch_max = (size_t)c->planner.batch });
-}
-
-static bool step_planner(void *role, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
-{
-	return planner_step(role, due_us, err);
 }
 
 static bool step_reconciler(void *role, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
@@ -266,31 +266,23 @@ static bool start_thread(struct server *s, const char *name, void *role,
 			 bool (*step)(void *, int64_t, int64_t *, struct err *),
 			 void (*knock)(void *), struct role_thread **out, struct err *err)
 {
-	/* What the planner does not begin the others need not go on with. */
-	bool (*must_wait)(void *) = role == s->planner ? requests_come_first : NULL;
-
-	return role_thread_start(&(struct role_thread_options){ .name = name,
-								.role = role,
-								.step = step,
-								.knock = knock,
-								.must_wait = must_wait,
-								.must_wait_ctx = s,
-								.clock = &s->clock,
-								.jobs = store_jobs(s->store) },
-				 out, err);
+	return role_thread_start(
+		&(struct role_thread_options){ .name = name,
+					       .role = role,
+					       .step = step,
+					       .knock = knock,
+					       .clock = &s->clock,
+					       .jobs = store_jobs(s->store),
+					       .is_urgent = !store_is_atomic(s->store) },
+		out, err);
 }
 
 static bool start_roles(struct server *s, struct err *err)
 {
 	return start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
-	       start_thread(s, "planner", s->planner, step_planner, NULL, &s->planner_thread,
-			    err) &&
-	       bus_subscribe(s->bus, BUS_PIN_REQUEST, 0, role_thread_knock, s->planner_thread,
-			     err) &&
+	       lanes_start(s, err) &&
 	       start_thread(s, "reconciler", s->reconciler, step_reconciler, NULL,
 			    &s->reconciler_thread, err) &&
-	       bus_subscribe(s->bus, BUS_PIN_STATUS, 0, role_thread_knock, s->reconciler_thread,
-			     err) &&
 	       start_thread(s, "fleet", s, step_fleet, NULL, &s->fleet_thread, err) &&
 	       (store_is_atomic(s->store) ||
 		start_thread(s, "nodes", s->store, step_peers, NULL, &s->peers_thread, err)) &&
@@ -586,6 +578,13 @@ static bool watch_jobs(struct server *s, struct err *err)
 	return job_watch_start(&options, &s->job_watch, err);
 }
 
+static unsigned lane_of_cid(void *server, struct slice cid)
+{
+	const struct server *s = server;
+
+	return lane_of_shard(bucket_shard(cid_bucket(s->cluster_key, cid)), s->n_lanes);
+}
+
 static bool build(struct server *s, struct err *err)
 {
 	const struct config *c = s->config;
@@ -601,9 +600,14 @@ static bool build(struct server *s, struct err *err)
 		return false;
 	if (c->owner.keep_removed_us > 0)
 		removals_keep(s->store);
+	memcpy(s->cluster_key, store_cluster_key(s->store), sizeof(s->cluster_key));
+	s->n_lanes = store_is_atomic(s->store) ? 1 : lanes_for(s->processors);
 	s->bus = bus_local_new(&(struct bus_local_options){ .queue_max = (size_t)c->bus.queue_max,
 							    .published = count_published,
-							    .ctx = &s->counting });
+							    .ctx = &s->counting,
+							    .lanes = s->n_lanes,
+							    .lane_of = lane_of_cid,
+							    .lane_ctx = s });
 	s->held_back = held_back_new();
 	s->held_back_since = clock_mono_us(&s->clock);
 	s->unplaced = unplaced_new();
@@ -623,6 +627,7 @@ static bool build(struct server *s, struct err *err)
 		log_err(LOG_WARN, err, "cannot start metering the existing pins; retrying");
 	s->watch = peer_watch_new(&s->policies.health, &s->clock);
 	s->reservations = reservations_new(s->store, &s->clock);
+	s->node_views = node_views_new();
 	s->throttles = throttles_new(s->store, &s->clock);
 	s->events = events_new(&s->clock, &s->rand);
 	s->cluster = cluster_new(s->store, &s->clock, s->watch, instance(s));
@@ -685,15 +690,6 @@ const char *server_url(const struct server *server)
 	return server->url;
 }
 
-/* Whoever was told of messages of `topic` is not told any more, and may be freed. */
-static void end_notice(struct server *s, enum bus_topic topic)
-{
-	struct err err;
-
-	if (s->bus && !bus_subscribe(s->bus, topic, 0, NULL, NULL, &err))
-		log_err(LOG_WARN, &err, "cannot unsubscribe from the bus");
-}
-
 void server_free(struct server *s)
 {
 	if (!s)
@@ -713,12 +709,10 @@ void server_free(struct server *s)
 	http_server_free(s->http);
 	traffic_thread_stop(s);
 	nodes_local_close(s->worker ? s->nodes : NULL);
-	end_notice(s, BUS_PIN_REQUEST); /* a write that becomes durable late still tells the bus */
-	end_notice(s, BUS_PIN_STATUS);
 	counting_stop(&s->counting);
 	role_thread_stop(s->worker_thread);
 	role_thread_stop(s->reconciler_thread);
-	role_thread_stop(s->planner_thread);
+	lanes_stop(s);
 	role_thread_stop(s->ttl_thread); /* which the planner wakes */
 	cluster_free(s->cluster);
 	ttl_free(s->ttl);
@@ -726,7 +720,7 @@ void server_free(struct server *s)
 	unplaced_free(s->unplaced);
 	leftovers_free(s->leftovers);
 	reconciler_free(s->reconciler);
-	planner_free(s->planner);
+	node_views_free(s->node_views);
 	peer_watch_free(s->watch);
 	reservations_free(s->reservations);
 	throttles_free(s->throttles);

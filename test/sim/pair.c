@@ -66,7 +66,8 @@ static void open_store(struct server_pair *p, struct server *s, unsigned instanc
 	const struct store_options options = { .instance = instance,
 					       .clock = &s->clock,
 					       .rand = &s->rand.base,
-					       .expiring_us = US_PER_S };
+					       .expiring_us = US_PER_S,
+					       .memos_max = PAIR_MEMOS_MAX };
 
 	*s = (struct server){ .pair = p, .clock = { wall_us, mono_us } };
 	rand_init_seeded(&s->rand, instance);
@@ -268,6 +269,7 @@ void pair_reconcile(struct server *s)
 	struct err err = { 0 };
 	int64_t due;
 
+	must(s, s->killed || reconciler_lane_step(s->reconciler, 0, &due, &err), &err);
 	must(s, s->killed || reconciler_step(s->reconciler, &due, &err), &err);
 }
 

@@ -12,9 +12,10 @@
 #include "service/pins/pins.h"
 #include "store/mem/store_mem.h"
 
-#define PAIR_NODES 3
-#define PAIR_OWNER SLICE_LIT("ada")
-#define PAIR_SIZE  1000 /* bytes of every CID */
+#define PAIR_NODES     3
+#define PAIR_MEMOS_MAX 8192
+#define PAIR_OWNER     SLICE_LIT("ada")
+#define PAIR_SIZE      1000 /* bytes of every CID */
 
 struct server {
 	struct server_pair *pair;

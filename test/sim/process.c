@@ -23,13 +23,15 @@ static void run_role(void *arg)
 	rf->run(rf);
 }
 
-static void add_role(struct process *p, const char *name, void (*run)(struct role_fiber *rf))
+static struct role_fiber *add_role(struct process *p, const char *name,
+				   void (*run)(struct role_fiber *rf))
 {
 	struct role_fiber *rf = &p->roles[p->n_roles++];
 
 	*rf = (struct role_fiber){ .process = p, .name = name, .run = run };
 	rf->fiber = fiber_new(run_role, rf);
 	p->n_running++;
+	return rf;
 }
 
 /* ---- roles -------------------------------------------------------------------------------- */
@@ -63,6 +65,7 @@ static struct replan_options replan_options(struct process *p)
 					.clock = &p->clock,
 					.watch = p->watch,
 					.reservations = p->reservations,
+					.views = p->views,
 					.instance = p->instance,
 					.policy = p->sim->shape.guarded ? &guarded_policy
 									: &replan_policy,
@@ -98,13 +101,17 @@ static int64_t after_failure(struct role_fiber *rf, const struct err *err)
 
 static void run_planner(struct role_fiber *rf)
 {
-	CLEANUP(planner_free)
-	struct planner *p =
-		planner_new(&(struct planner_options){ .replan = replan_options(rf->process),
-						       .poll_us = 5 * US_PER_S,
-						       .batch_max = 4,
-						       .shards = shards_of(rf->process) });
+	struct planner_options options = {
+		.replan = replan_options(rf->process),
+		.poll_us = 5 * US_PER_S,
+		.batch_max = 4,
+		.shards = shards_of(rf->process),
+		.lane = { .index = rf->lane, .count = sim_lanes(rf->process->sim) },
+	};
+	CLEANUP(planner_free) struct planner *p = NULL;
 
+	options.replan.role = rf->process->planner_role;
+	p = planner_new(&options);
 	STEP_LOOP(rf, planner_step(p, &due, &err));
 }
 
@@ -122,15 +129,37 @@ static bool take_order(struct sim *sim, struct reconciler *r, struct err *err)
 
 static void run_reconciler(struct role_fiber *rf)
 {
-	CLEANUP(reconciler_free)
-	struct reconciler *r =
-		reconciler_new(&(struct reconciler_options){ .replan = replan_options(rf->process),
-							     .peers_us = 5 * US_PER_S,
-							     .sweep_us = SIM_SWEEP_US,
-							     .pace_us = US_PER_S,
-							     .batch_max = 4 });
+	struct reconciler *r = rf->process->reconciler;
 
 	STEP_LOOP(rf, take_order(rf->process->sim, r, &err) && reconciler_step(r, &due, &err));
+}
+
+static void run_reports(struct role_fiber *rf)
+{
+	STEP_LOOP(rf, reconciler_lane_step(rf->process->reconciler, rf->lane, &due, &err));
+}
+
+static void wake_reports(void *process)
+{
+	sim_knock(process, "reports");
+}
+
+static void add_lanes(struct process *p)
+{
+	p->views = node_views_new();
+	p->planner_role = replan_role_new();
+	p->reconciler = reconciler_new(&(struct reconciler_options){ .replan = replan_options(p),
+								     .peers_us = 5 * US_PER_S,
+								     .sweep_us = SIM_SWEEP_US,
+								     .pace_us = US_PER_S,
+								     .lanes = sim_lanes(p->sim),
+								     .wake_lanes = wake_reports,
+								     .wake_lanes_ctx = p,
+								     .batch_max = 4 });
+	for (unsigned lane = 0; lane < sim_lanes(p->sim); lane++) {
+		add_role(p, "planner", run_planner)->lane = lane;
+		add_role(p, "reports", run_reports)->lane = lane;
+	}
 }
 
 static void run_ttl(struct role_fiber *rf)
@@ -334,7 +363,7 @@ static void run_start(struct role_fiber *rf)
 			add_role(p, "user", sim_user);
 		if (sim->shape.sharded)
 			join_cluster(p);
-		add_role(p, "planner", run_planner);
+		add_lanes(p);
 		add_role(p, "reconciler", run_reconciler);
 		add_role(p, "ttl", run_ttl);
 		if (sim->shape.restores)
@@ -351,7 +380,7 @@ void sim_process_start(struct sim *sim, struct process *p)
 
 	p->alive = true;
 	p->killed = false;
-	p->fresh_bus = true;
+	p->fresh_bus = ~0U;
 	p->skew = skew > 0 ? (int64_t)rand_below(&sim->rand.base, (uint64_t)(2 * skew)) - skew : 0;
 	p->clock = (struct clock){ .wall_us = process_wall, .mono_us = process_mono };
 	rand_init_seeded(&p->rand, rand_u64(&sim->rand.base));
@@ -369,6 +398,9 @@ void sim_process_bury(struct sim *sim, struct process *p)
 	for (unsigned i = 0; i < p->n_roles; i++)
 		fiber_free(p->roles[i].fiber);
 	p->n_roles = 0;
+	reconciler_free(TAKE(p->reconciler));
+	replan_role_free(TAKE(p->planner_role));
+	node_views_free(TAKE(p->views));
 	roster_free(p->members);
 	cluster_free(TAKE(p->remote));
 	sim_close_server(p);

@@ -524,7 +524,7 @@ static void a_kill_after_a_long_wait_costs_one_wake_pass(void **state UNUSED)
 static void another_server_takes_over_from_a_full_memory(void **state UNUSED)
 {
 	CLEANUP(pair_free) struct server_pair *p = pair_new();
-	const unsigned n = MEMOS_MAX + 200;
+	const unsigned n = PAIR_MEMOS_MAX + 200;
 	struct owner_usage usage;
 	struct err err;
 

@@ -17,6 +17,9 @@
  * In half of the worlds the cores divide the shards by leases.  A core may stall until its lease
  * expires and still work on its old shards, which then have two owners.  Workers' calls get lost.
  *
+ * Planners and reconcilers run in one to three lanes, each of which is a fiber.  In half of the worlds a
+ * process merges its concurrent writes to one partition, which then fail or time out together.
+ *
  * Every bus message and worker call passes through its encoder, decoder and checks (lib/wire.h).  In a
  * quarter of the worlds billing runs, and the store is backed up and later restored (restore.c).
  * In half of those it is rolled back instead, without billing, and nobody marks it.
@@ -51,6 +54,7 @@
 #define SIM_PROCESSES (SIM_API + SIM_CORES + SIM_WORKERS)
 #define SIM_WISHES    512
 #define SIM_ZONES     2
+#define SIM_LANES     3 /* at most */
 
 #define SIM_EXPIRING_US (30 * US_PER_S)  /* between two looks for what expires */
 #define SIM_FORGET_US   (240 * US_PER_S) /* after which rows of what ended go */
@@ -98,6 +102,7 @@ struct role_fiber {
 	struct fiber *fiber;
 	struct process *process;
 	const char *name;
+	unsigned lane; /* of a planner, or of a fiber that records reports */
 	void (*run)(struct role_fiber *rf);
 	int64_t wait_until; /* mono */
 	bool knocked;
@@ -114,7 +119,7 @@ struct process {
 	unsigned nodes[2 * SIM_NODES], n_nodes; /* of a worker */
 	struct rand_seeded rand;
 	unsigned instance;
-	bool fresh_bus; /* nothing was taken since the start: the bus says "overflowed" once */
+	unsigned fresh_bus; /* a bit for each lane that the bus has yet to tell "overflowed" */
 	struct store *store;
 	struct bus *bus;
 	struct kubo *kubo; /* of a worker that runs; else NULL */
@@ -124,7 +129,10 @@ struct process {
 	struct peer_watch *watch;
 	struct reservations *reservations;
 	struct roster *members; /* of a core in a sharded world; else NULL */
-	struct role_fiber roles[7];
+	struct node_views *views;
+	struct replan_role *planner_role; /* of a core; else NULL */
+	struct reconciler *reconciler;    /* likewise */
+	struct role_fiber roles[6 + 2 * SIM_LANES];
 	unsigned n_roles, n_running;
 };
 
@@ -239,6 +247,12 @@ struct sim {
 /* A line of the story, when it is told; the first promise that was broken. */
 void sim_trace(struct sim *sim, const char *fmt, ...) PRINTF(2, 3);
 void sim_violated(struct sim *sim, const char *fmt, ...) PRINTF(2, 3);
+
+/* How many lanes a core has.  A scenario, whose schedule is scripted, has two. */
+static inline unsigned sim_lanes(const struct sim *sim)
+{
+	return sim->scenario ? 2 : 1 + (unsigned)(sim->seed / 4 % SIM_LANES);
+}
 
 /* There is something to do for a role of that process, if it has it. */
 void sim_knock(struct process *p, const char *role);

@@ -74,7 +74,7 @@ static void knock_takers(struct sim_bus *bus, const struct bus_msg *m)
 	static const char *const takers[] = {
 		[BUS_PIN_REQUEST] = "planner",
 		[BUS_PIN_ASSIGN] = "worker",
-		[BUS_PIN_STATUS] = "reconciler",
+		[BUS_PIN_STATUS] = "reports",
 		[BUS_PIN_CONFIRM] = "worker",
 	};
 
@@ -182,18 +182,29 @@ static bool sim_subscribe(struct bus *bus, enum bus_topic topic, uint32_t peer_n
 	return true;
 }
 
-/* Some message that is due for the taker, not the first one. */
-static struct sim_msg *pick(struct sim_bus_handle *h, enum bus_topic topic, uint32_t peer_no)
+static bool is_in_queue(const struct sim_bus_handle *h, const struct bus_msg *m, uint32_t key)
+{
+	if (bus_topic_per_peer(m->topic))
+		return m->peer_no == key;
+	return lane_of_shard(store_shard(h->process->store, m->cid), sim_lanes(h->bus->sim)) == key;
+}
+
+/* Some message that is due for the taker, not the first one.  With a `cid`, one about that CID. */
+static struct sim_msg *pick(struct sim_bus_handle *h, enum bus_topic topic, uint32_t key,
+			    const struct slice *cid)
 {
 	struct sim_bus *b = h->bus;
 	struct sim_msg **found = NULL, *m;
 	unsigned n = 0;
 
-	for (struct sim_msg **at = &b->msgs; *at; at = &(*at)->next)
-		if ((*at)->msg.topic == topic && (*at)->due <= b->sim->now &&
-		    (!bus_topic_per_peer(topic) || (*at)->msg.peer_no == peer_no) &&
-		    !is_for_another(h, &(*at)->msg) && rand_below(&b->sim->rand.base, ++n) == 0)
+	for (struct sim_msg **at = &b->msgs; (m = *at); at = &m->next) {
+		if (m->msg.topic != topic || m->due > b->sim->now || is_for_another(h, &m->msg))
+			continue;
+		if (cid ? !slice_eq(m->msg.cid, *cid) : !is_in_queue(h, &m->msg, key))
+			continue;
+		if (rand_below(&b->sim->rand.base, ++n) == 0)
 			found = at;
+	}
 	if (!found)
 		return NULL;
 	m = *found;
@@ -216,7 +227,7 @@ static bool sim_take(struct bus *bus, enum bus_topic topic, uint32_t peer_no, si
 	*n = 0;
 	if (!pass(h, err))
 		return false;
-	while (*n < max && (m = pick(h, topic, peer_no))) {
+	while (*n < max && (m = pick(h, topic, peer_no, NULL))) {
 		if (sim_chance(h->bus->sim, h->bus->sim->fault.repeat))
 			put(h->bus, &m->msg);
 		handler(ctx, &m->msg);
@@ -226,12 +237,25 @@ static bool sim_take(struct bus *bus, enum bus_topic topic, uint32_t peer_no, si
 	return pass(h, err);
 }
 
-static bool sim_overflowed(struct bus *bus, enum bus_topic topic UNUSED, uint32_t peer_no UNUSED)
+static size_t sim_take_cid(struct bus *bus, enum bus_topic topic, struct slice cid,
+			   bus_handler *handler, void *ctx)
+{
+	size_t n = 0;
+
+	for (struct sim_msg *m; (m = pick(downcast(bus), topic, 0, &cid)); n++) {
+		handler(ctx, &m->msg);
+		free_msg(m);
+	}
+	return n;
+}
+
+static bool sim_overflowed(struct bus *bus, enum bus_topic topic, uint32_t peer_no)
 {
 	struct sim_bus_handle *h = downcast(bus);
-	bool fresh = h->process->fresh_bus;
+	const unsigned lane = 1U << (bus_topic_per_peer(topic) ? 0 : peer_no);
+	bool fresh = h->process->fresh_bus & lane;
 
-	h->process->fresh_bus = false;
+	h->process->fresh_bus &= ~lane;
 	return fresh;
 }
 
@@ -261,6 +285,7 @@ static const struct bus_ops sim_ops = {
 	.publish = sim_publish,
 	.subscribe = sim_subscribe,
 	.take = sim_take,
+	.take_cid = sim_take_cid,
 	.overflowed = sim_overflowed,
 	.room = sim_room,
 	.counters = sim_counters,

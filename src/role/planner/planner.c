@@ -23,7 +23,9 @@ struct planner {
 	int64_t began_at;  /* wall; the last one; 0: some that it read is to be read again */
 	bool lost;         /* messages, so the next pass reads rows that are not due yet too */
 	struct pass pass;
-	uint64_t shards;  /* owned at the last step */
+	uint64_t of_lane; /* shards */
+	char lane_name[LANE_NAME_MAX];
+	uint64_t shards;  /* of those, owned at the last step */
 	bool has_cursor;  /* `cursor` was loaded for these shards */
 	int64_t cursor;   /* wall; earlier rows were handled; 0: start at the first row */
 	bool failed;      /* a row after the cursor may have been read but not handled */
@@ -40,6 +42,8 @@ struct planner *planner_new(const struct planner_options *options)
 	p->options = *options;
 	p->replanner = replanner_new(&options->replan);
 	p->mem = arena_new();
+	p->of_lane = lane_shards(options->lane);
+	lane_name(options->lane, p->lane_name);
 	return p;
 }
 
@@ -78,7 +82,7 @@ static void collect(void *ctx, const struct bus_msg *msg)
 /* Shards that were gained are read from their stored cursor. */
 static void follow_shards(struct planner *p)
 {
-	uint64_t owned = shards_owned(&p->options.shards);
+	uint64_t owned = shards_owned(&p->options.shards) & p->of_lane;
 
 	if (owned & ~p->shards) {
 		p->has_cursor = false;
@@ -150,8 +154,11 @@ static bool read_page(struct planner *p, struct pass *pass, uint64_t shards, int
 		const bool of_request =
 			rows[i].cause == WAKE_REQUEST || rows[i].cause == WAKE_RETRY;
 
-		if (rows[i].due_at <= now || (pass->ahead && of_request))
-			batch_add_wake(batch, rows[i].cid, &rows[i]);
+		if (rows[i].due_at > now && !(pass->ahead && of_request))
+			continue;
+		/* Without its hint, which may be waiting, the row would start a repair. */
+		bus_take_cid(p->options.replan.bus, BUS_PIN_REQUEST, rows[i].cid, collect, batch);
+		batch_add_wake(batch, rows[i].cid, &rows[i]);
 	}
 	if (n > 0) {
 		p->worked_at = clock_mono_us(p->options.replan.clock);
@@ -206,6 +213,7 @@ static bool reads_late_rows(const struct planner *p)
 static bool read_late(struct planner *p, struct batch *batch, struct err *err)
 {
 	struct clock *clock = p->options.replan.clock;
+	const int64_t least = WHOLE_US / __builtin_popcountll(p->of_lane);
 	int64_t mono = clock_mono_us(clock), pause;
 	bool ok;
 
@@ -219,7 +227,7 @@ static bool read_late(struct planner *p, struct batch *batch, struct err *err)
 	p->late.runs &= ok;
 	pause = LATE_PAUSE * (clock_mono_us(clock) - mono);
 	if (!p->late.runs)
-		p->late_at = mono + (pause > WHOLE_US / SHARDS ? pause : WHOLE_US / SHARDS);
+		p->late_at = mono + (pause > least ? pause : least);
 	return ok;
 }
 
@@ -233,7 +241,8 @@ static void read_wakes(struct planner *p, struct batch *batch)
 	if (p->retry_at != 0 && began < p->retry_at)
 		return;
 	if (jobs_report(store_jobs(p->options.replan.store),
-			(struct job_run){ .job = "read of the wake queue" },
+			(struct job_run){ .job = "read of the wake queue",
+					  .subject = slice_str(p->lane_name) },
 			read_due(p, batch, &err) && read_late(p, batch, &err), &err)) {
 		p->retry_at = 0;
 		return;
@@ -257,23 +266,27 @@ static int64_t next_read_at(const struct planner *p, int64_t mono_us)
 bool planner_step(struct planner *p, int64_t *due_us, struct err *err)
 {
 	struct clock *clock = p->options.replan.clock;
+	const struct batch_source hints = { .bus = p->options.replan.bus,
+					    .topic = BUS_PIN_REQUEST,
+					    .lane = p->options.lane.index,
+					    .collect = collect };
 	const struct replan_item *items;
+	struct batch_filled filled;
 	struct batch *batch;
-	size_t n_msgs, n;
+	size_t n;
 
 	arena_reset(p->mem);
 	batch = batch_new(p->mem);
 	*due_us = clock_mono_us(clock) + p->options.poll_us;
 	follow_shards(p);
 	/* What a pass has not come to yet, it reads. */
-	if (bus_overflowed(p->options.replan.bus, BUS_PIN_REQUEST, 0)) {
+	if (bus_overflowed(hints.bus, hints.topic, hints.lane)) {
 		p->lost |= !p->pass.runs || p->pass.ahead;
 		p->pass.ahead = true;
 	}
-	if (!bus_take(p->options.replan.bus, BUS_PIN_REQUEST, 0, p->options.batch_max, collect,
-		      batch, &n_msgs, err))
+	if (!batch_fill(batch, &hints, p->options.batch_max, &filled, err))
 		return false;
-	if (n_msgs > 0) {
+	if (filled.messages > 0) {
 		p->hinted_at = clock_mono_us(clock);
 		stir(p);
 	}
@@ -284,7 +297,6 @@ bool planner_step(struct planner *p, int64_t *due_us, struct err *err)
 		p->failed = true;
 		return false;
 	}
-	*due_us = n_msgs == p->options.batch_max ? clock_mono_us(clock)
-						 : next_read_at(p, clock_mono_us(clock));
+	*due_us = filled.more ? clock_mono_us(clock) : next_read_at(p, clock_mono_us(clock));
 	return true;
 }

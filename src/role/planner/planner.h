@@ -5,6 +5,7 @@
  * It takes pin.request messages as they come, and reads the store's wake rows when
  * they are due, after a start, and after the bus lost messages.  Several planners
  * may run; each reads the wake rows of the shards it owns, and two owners of one shard are harmless.
+ * The role has one planner for each lane, and they share replan.role.
  *
  * In a CQL cluster a pass starts at the stored cursor of its shards.  Rows that were written behind
  * the cursor are found by a slow background pass that reads one shard at a time from the first row.
@@ -24,6 +25,7 @@ struct planner_options {
 	void *stir_ctx;
 	size_t batch_max;           /* CIDs looked at together */
 	struct shard_source shards; /* whose wake rows are read; all by default */
+	struct shard_lane lane;     /* of those, and of the hints; all zero: the only one */
 };
 
 struct planner;

@@ -1,5 +1,6 @@
 #include "role/reconciler/reconciler.h"
 
+#include <assert.h>
 #include <pthread.h>
 
 #include "base/alloc.h"
@@ -9,6 +10,7 @@
 #include "planning/wanted.h"
 #include "role/reconciler/known_peer.h"
 #include "role/reconciler/replacer.h"
+#include "role/reconciler/report_lane.h"
 #include "role/reconciler/shared_orders.h"
 #include "role/reconciler/walk.h"
 #include "service/everywhere.h"
@@ -23,16 +25,17 @@
 
 struct reconciler {
 	struct reconciler_options options;
+	struct node_views *own_views; /* if the options name none */
 	struct replanner *replanner;
+	struct report_lane *lanes[SHARDS];
 	struct arena *mem; /* of one step */
 	/* peers */
 	struct known_peer *known;
 	size_t n_known;
-	uint64_t returns;       /* of peers, at the last look */
-	int64_t peers_at;       /* mono */
-	int64_t peers_known_at; /* wall; from then on every replanner knows their last change */
-	int64_t deferred_at;    /* mono; deferred rows may be due */
-	int64_t hurry_at;       /* mono; the next check for deferred copies on leaving peers */
+	uint64_t returns;     /* of peers, at the last look */
+	int64_t peers_at;     /* mono */
+	uint64_t peers_epoch; /* of the node views, from their last change on */
+	int64_t hurry_at;     /* mono; the next check for deferred copies on leaving peers */
 	struct walks *walks;
 	struct replacer *replacer;
 	/* sweep */
@@ -81,12 +84,31 @@ static bool runs_singletons(const struct reconciler *r)
 	return r->shards & 1;
 }
 
+static void make_lanes(struct reconciler *r)
+{
+	struct reconciler_options *o = &r->options;
+
+	o->lanes = o->lanes > 0 ? o->lanes : 1;
+	assert(o->lanes <= SHARDS && !o->replan.role && !o->replan.spent);
+	if (!o->replan.views)
+		o->replan.views = r->own_views = node_views_new();
+	o->replan.role = replan_role_new();
+	o->replan.spent = spent_wakes_new(o->replan.views);
+	for (unsigned i = 0; i < o->lanes; i++)
+		r->lanes[i] = report_lane_new(
+			&(struct report_lane_options){ .replan = o->replan,
+						       .lane = { .index = i, .count = o->lanes },
+						       .batch_max = o->batch_max,
+						       .idle_us = o->peers_us });
+}
+
 struct reconciler *reconciler_new(const struct reconciler_options *options)
 {
 	struct reconciler *r = xcalloc(1, sizeof(*r));
 
 	r->options = *options;
-	r->replanner = replanner_new(&options->replan);
+	make_lanes(r);
+	r->replanner = replanner_new(&r->options.replan);
 	r->walks = walks_new(options->replan.store, r->replanner, options->batch_max);
 	r->replacer = replacer_new(options->unplaced, r->replanner, options->batch_max,
 				   options->replan.policy->peers_refresh_us);
@@ -120,6 +142,11 @@ void reconciler_free(struct reconciler *r)
 	buf_free(&r->again_to);
 	buf_free(&r->stop);
 	replanner_free(r->replanner);
+	for (unsigned i = 0; i < r->options.lanes; i++)
+		report_lane_free(r->lanes[i]);
+	spent_wakes_free(r->options.replan.spent);
+	replan_role_free(r->options.replan.role);
+	node_views_free(r->own_views);
 	arena_free(r->keys_mem[0]);
 	arena_free(r->keys_mem[1]);
 	arena_free(r->mem);
@@ -132,6 +159,8 @@ void reconciler_state(struct reconciler *r, struct reconciler_state *out)
 	pthread_mutex_lock(&r->lock);
 	*out = r->state;
 	pthread_mutex_unlock(&r->lock);
+	for (unsigned i = 0; i < r->options.lanes; i++)
+		out->reports += report_lane_count(r->lanes[i]);
 	sweep_count_read(r->count, &out->totals, &out->swept_at);
 }
 
@@ -180,33 +209,18 @@ bool reconciler_resume(struct reconciler *r, struct err *err)
 
 /* ---- reports ------------------------------------------------------------------ */
 
-/* A report that is lost is asked for again (R10). */
-static void collect(void *ctx, const struct bus_msg *msg)
+bool reconciler_lane_step(struct reconciler *r, unsigned lane, int64_t *due_us, struct err *err)
 {
-	struct copy half = msg->copy;
-
-	half.peer_no = msg->peer_no;
-	half.gen = 0; /* the desired half is not the worker's to tell */
-	half.desired = false;
-	batch_add_observed(ctx, msg->cid, &half);
+	assert(lane < r->options.lanes);
+	return report_lane_step(r->lanes[lane], due_us, err);
 }
 
-static bool take_reports(struct reconciler *r, size_t *n, struct err *err)
+static bool reports_queue_up(const struct reconciler *r)
 {
-	struct batch *batch = batch_new(r->mem);
-	const struct replan_item *items;
-	size_t n_items;
+	struct bus_counters bus;
 
-	if (!bus_take(r->options.replan.bus, BUS_PIN_STATUS, 0, r->options.batch_max, collect,
-		      batch, n, err))
-		return false;
-	items = batch_items(batch, &n_items);
-	if (!replan(r->replanner, items, n_items, err))
-		return false;
-	pthread_mutex_lock(&r->lock);
-	r->state.reports += *n;
-	pthread_mutex_unlock(&r->lock);
-	return true;
+	bus_counters(r->options.replan.bus, &bus);
+	return bus.waiting[BUS_PIN_STATUS] >= r->options.lanes * r->options.batch_max;
 }
 
 /* A peer counts as drained when it has no rows, so none may stay deferred on a leaving one. */
@@ -234,28 +248,9 @@ static bool hurry_leaving_peers(struct reconciler *r, struct err *err)
 		    place_is_avoided(peer))
 			store_hurry_deferred(o->store, peer->peer_no);
 	}
+	if (r->options.wake_lanes)
+		r->options.wake_lanes(r->options.wake_lanes_ctx);
 	return true;
-}
-
-static bool write_deferred(struct reconciler *r, struct err *err)
-{
-	struct batch *batch = batch_new(r->mem);
-	const struct replan_item *items;
-	struct deferred_work work;
-	size_t n;
-
-	if (!hurry_leaving_peers(r, err))
-		return false;
-	work = store_deferred(r->options.replan.store, SHARDS_ALL, r->options.batch_max, r->mem);
-	r->deferred_at = work.next_us;
-	/* The row of a request that is older stays, because a walk may have missed its copy. */
-	for (size_t i = 0; i < work.n_spent; i++)
-		if (work.spent[i].due_at - 2 * WAKE_MARGIN_US > r->peers_known_at)
-			replanner_add_spent(r->replanner, &work.spent[i]);
-	for (size_t i = 0; i < work.cids.n; i++)
-		batch_set_deferred(batch, batch_add(batch, work.cids.at[i]));
-	items = batch_items(batch, &n);
-	return replan(r->replanner, items, n, err);
 }
 
 /* ---- peers -------------------------------------------------------------------- */
@@ -298,8 +293,6 @@ static bool note_peer(struct reconciler *r, const struct known_peer *before,
 			   : first && (now->health == HEALTH_DEAD || now->wish != PLACE_ACTIVE);
 
 	r->thorough_next |= before && before->place != now->place; /* statuses depend on it */
-	if (sweep || walk)
-		replanner_forget_peers(r->replanner);
 	if (walk && now->health == HEALTH_DEAD && now->wish == PLACE_ACTIVE)
 		log_info("node %u is dead; re-replicating its copies", now->peer_no);
 	if (walk)
@@ -307,6 +300,21 @@ static bool note_peer(struct reconciler *r, const struct known_peer *before,
 	if (sweep)
 		sweep_again(r);
 	return sweep || walk;
+}
+
+/* Every lane reads the peers before its next pass.  The wake rows of earlier passes stay. */
+static void announce_change(struct reconciler *r)
+{
+	const struct replan_options *o = &r->options.replan;
+
+	r->peers_epoch = node_views_forget(o->views);
+	spent_wakes_keep(o->spent, clock_wall_us(o->clock) + o->policy->peers_refresh_us);
+}
+
+/* A pass that does not know a peer's state may still write rows behind the position of its walk. */
+static bool walks_must_wait(const struct reconciler *r)
+{
+	return node_views_has_older_pass(r->options.replan.views, r->peers_epoch);
 }
 
 static bool look_at_peers(struct reconciler *r, struct err *err)
@@ -319,6 +327,7 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 
 	if (clock_mono_us(o->clock) < r->peers_at)
 		return true;
+	spent_wakes_seal(o->spent);
 	if (!peers_load(o->store, o->watch, r->mem, &peers, err) ||
 	    (is_shared(r) && !shared_orders_poll(&r->shared, err)))
 		return false;
@@ -340,7 +349,7 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 		changed |= note_peer(r, before, &known[i], first);
 		if (known_peer_needs_open_walk(before, &known[i], clock_mono_us(o->clock),
 					       o->policy->peers_refresh_us)) {
-			replanner_forget_peers(r->replanner);
+			r->peers_epoch = node_views_forget(o->views);
 			walks_start_open(r->walks, now->peer_no, r->shards);
 		}
 	}
@@ -348,8 +357,8 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 	r->known = known;
 	r->n_known = peers.n;
 	if (changed)
-		r->peers_known_at = clock_wall_us(o->clock) + o->policy->peers_refresh_us;
-	return replanner_spend_wakes(r->replanner, changed, err);
+		announce_change(r);
+	return spent_wakes_delete(o->spent, o->store, err);
 }
 
 /* ---- sweep -------------------------------------------------------------------- */
@@ -546,17 +555,6 @@ static bool repair_all(struct reconciler *r, const struct replan_item *items, si
 	return true;
 }
 
-/* Reports come first, too, between two parts of a step: in a busy cluster each may take seconds. */
-static bool let_reports_by(struct reconciler *r, struct err *err)
-{
-	size_t n = r->options.batch_max;
-
-	for (size_t taken = 0; n == r->options.batch_max && taken < sweep_max(r); taken += n)
-		if (!take_reports(r, &n, err))
-			return false;
-	return true;
-}
-
 static bool look_at_items(struct reconciler *r, const struct replan_item *items, size_t n,
 			  struct err *err)
 {
@@ -564,7 +562,7 @@ static bool look_at_items(struct reconciler *r, const struct replan_item *items,
 
 	for (size_t i = 0; i < n; i += some) {
 		some = n - i < PART ? n - i : PART;
-		if (!let_reports_by(r, err) || !repair_all(r, items + i, some, err) ||
+		if (!repair_all(r, items + i, some, err) ||
 		    !replan(r->replanner, items + i, some, err))
 			return false;
 	}
@@ -752,14 +750,16 @@ static bool start_sweep(struct reconciler *r, struct err *err)
 }
 
 /* Reports come first, and whatever wakes the role makes no pause shorter. */
-static bool sweep_has_its_turn(const struct reconciler *r, size_t n_reports)
+static bool sweep_has_its_turn(const struct reconciler *r)
 {
 	const struct reconciler_options *o = &r->options;
 	int64_t now = clock_mono_us(o->replan.clock);
 
-	return n_reports < o->batch_max && now >= r->pace_at &&
-	       (now >= r->pace_at + SWEEP_PUT_OFF_US || !o->must_wait ||
-		!o->must_wait(o->must_wait_ctx));
+	if (now < r->pace_at)
+		return false;
+	if (now >= r->pace_at + SWEEP_PUT_OFF_US)
+		return true;
+	return !reports_queue_up(r) && !(o->must_wait && o->must_wait(o->must_wait_ctx));
 }
 
 /* When it is to be looked at again whether it has. */
@@ -776,14 +776,14 @@ static bool sweep_runs(const struct reconciler *r)
 	return r->sweeping || r->sweeping_keys || totals_due(r);
 }
 
-static bool sweep_on(struct reconciler *r, size_t n_reports, struct err *err)
+static bool sweep_on(struct reconciler *r, struct err *err)
 {
 	const struct sweep_pace pace = {
 		r->options.pace_us, store_is_atomic(r->options.replan.store) ? 0 : r->options.budget
 	};
 	bool sweeps = r->sweeping, ok;
 
-	if (!sweep_runs(r) || !sweep_has_its_turn(r, n_reports))
+	if (!sweep_runs(r) || !sweep_has_its_turn(r))
 		return true;
 	r->work = (struct sweep_work){ 0 };
 	ok = (!sweeps || step_sweep(r, err)) && (!r->sweeping_keys || step_keys(r, err)) &&
@@ -799,19 +799,21 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 {
 	struct clock *clock = r->options.replan.clock;
 	int64_t keeper_at;
-	size_t n_reports;
+	bool walks_wait;
 
 	arena_reset(r->mem);
 	*due_us = clock_mono_us(clock) + r->options.peers_us;
 	follow_shards(r);
-	if (r->shards == 0)
-		return take_reports(r, &n_reports, err) && write_deferred(r, err) &&
-		       replanner_spend_wakes(r->replanner, true, err);
-	if (!r->resumed && !resume(r, err))
+	if (!hurry_leaving_peers(r, err))
 		return false;
-	if (!take_reports(r, &n_reports, err) || !write_deferred(r, err) || !look_at_peers(r, err))
+	if (r->shards == 0) {
+		announce_change(r); /* it does not follow the peers now */
+		return true;
+	}
+	if ((!r->resumed && !resume(r, err)) || !look_at_peers(r, err))
 		return false;
-	if (!walks_step(r->walks, r->mem, err) ||
+	walks_wait = walks_must_wait(r);
+	if ((!walks_wait && !walks_step(r->walks, r->mem, err)) ||
 	    !replacer_step(r->replacer, clock_mono_us(clock), err))
 		return false;
 	keeper_at = keep_totals(r);
@@ -821,20 +823,19 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 	pthread_mutex_unlock(&r->lock);
 	if (sweep_begins(r) && !start_sweep(r, err))
 		return false;
-	if (!sweep_on(r, n_reports, err))
+	if (!sweep_on(r, err))
 		return false;
 	*due_us = r->peers_at;
-	if (n_reports == r->options.batch_max || walks_count(r->walks) > 0 ||
-	    replacer_is_busy(r->replacer))
+	if (replacer_is_busy(r->replacer))
 		*due_us = clock_mono_us(clock);
+	else if (walks_count(r->walks) > 0)
+		*due_us = clock_mono_us(clock) + (walks_wait ? PUT_OFF_LOOK_US : 0);
 	else if (sweep_runs(r))
 		*due_us = sweep_due(r);
 	else if (sweep_begins(r)) /* it could not yet */
 		*due_us = clock_mono_us(clock) + PUT_OFF_LOOK_US;
 	else if (r->sweep_at < *due_us)
 		*due_us = r->sweep_at;
-	if (r->deferred_at < *due_us)
-		*due_us = r->deferred_at;
 	if (keeper_at < *due_us)
 		*due_us = keeper_at;
 	if (r->sweeping_totals && !totals_due(r) && r->totals_at < *due_us)

@@ -2,7 +2,8 @@
  * reconciler.h -- the role that takes in what workers report, notices peers that come
  * and go, and walks everything now and then.
  *
- *	reports   pin.status messages: the observed halves of copies
+ *	reports   pin.status messages: the observed halves of copies; in lanes (report_lane.h),
+ *	          which have step functions of their own
  *	peers     when a peer is dead, back, drained or new, its CIDs are looked at
  *	sweep     every sweep_us all CIDs are looked at, and derived rows compared (index_share);
  *	          the walk's position is kept in the store, so a restart goes on;
@@ -31,10 +32,13 @@ struct reconciler_options {
 	int64_t peers_us;          /* how often the peers are looked at */
 	int64_t sweep_us;          /* from the end of one sweep to the start of the next */
 	int64_t pace_us;           /* pause between two batches of a sweep: leaves room for users */
-	/* Whether all processors work for users: a sweep waits then, SWEEP_PUT_OFF_US a batch at
-	 * most; may be NULL. */
+	/* Whether all processors work for users: a sweep waits then, as it does while reports queue up,
+	 * SWEEP_PUT_OFF_US a batch at most; may be NULL. */
 	bool (*must_wait)(void *ctx);
 	void *must_wait_ctx;
+	unsigned lanes;                /* as the bus has them; 0: one */
+	void (*wake_lanes)(void *ctx); /* deferred rows have become due early; may be NULL */
+	void *wake_lanes_ctx;
 	size_t batch_max;
 	size_t sweep_max; /* CIDs of a step of a sweep; 0: batch_max */
 	/* On a cluster, a periodic sweep checks the derived rows of one in so many CIDs; 0: all. */
@@ -50,7 +54,11 @@ struct reconciler *reconciler_new(const struct reconciler_options *options);
 void reconciler_free(struct reconciler *r); /* NULL is fine */
 DEFINE_CLEANUP(struct reconciler, reconciler_free)
 
-/* As planner_step(). */
+/* As planner_step(), for the reports of one lane.  Each lane may run on a thread of its own. */
+bool reconciler_lane_step(struct reconciler *r, unsigned lane, int64_t *due_us,
+			  struct err *err) MUST_CHECK;
+
+/* As planner_step(), for all else. */
 bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err) MUST_CHECK;
 
 struct sweep_progress { /* over the shards of this process */

@@ -62,14 +62,18 @@ static void *run(void *arg)
 	int64_t due = 0;
 	LOG_FIELD("role", "%s", t->options.name);
 
-	be_nice();
+	if (!t->options.is_urgent)
+		be_nice();
 	while (!atomic_load(&t->stopping)) {
 		struct err err = { 0 };
 		bool ok;
 
 		put_off(t);
 		ok = t->options.step(t->options.role, due, &due, &err);
-		jobs_report(t->options.jobs, (struct job_run){ .job = t->options.name }, ok, &err);
+		jobs_report(t->options.jobs,
+			    (struct job_run){ .job = t->options.name,
+					      .subject = t->options.subject },
+			    ok, &err);
 		if (!ok) {
 			complain(t, &err);
 			due = clock_mono_us(t->options.clock) + AFTER_FAILURE_US;
@@ -108,12 +112,19 @@ void role_thread_knock(void *thread)
 	wakeup_knock(&t->wakeup);
 }
 
-void role_thread_stop(struct role_thread *t)
+void role_thread_ask_to_stop(struct role_thread *t)
 {
 	if (!t)
 		return;
 	atomic_store(&t->stopping, true);
 	role_thread_knock(t);
+}
+
+void role_thread_stop(struct role_thread *t)
+{
+	if (!t)
+		return;
+	role_thread_ask_to_stop(t);
 	pthread_join(t->thread, NULL);
 	wakeup_deinit(&t->wakeup);
 	xfree(t);

@@ -6,7 +6,7 @@
  * tried again after a second: the store says when it is back.  A role that waits by itself is
  * called at once, to wait for that long, so that what it waits for is not held up.
  *
- * The thread is a little "nice", and may put its steps off: when the processors are all busy,
+ * Unless it is urgent, the thread is a little "nice".  It may put its steps off: when the processors are all busy,
  * whoever waits for a reply goes before what can be done after it.
  */
 #pragma once
@@ -32,7 +32,9 @@ struct role_thread_options {
 	bool (*must_wait)(void *ctx);
 	void *must_wait_ctx;
 	struct clock *clock;
-	struct jobs *jobs; /* gets the outcome of each step, under `name`; may be NULL */
+	struct jobs *jobs;    /* gets the outcome of each step, under `name`; may be NULL */
+	struct slice subject; /* of that job; may be empty, and outlives the thread */
+	bool is_urgent;       /* it keeps the priority of the handlers */
 };
 
 /* Starts the thread. */
@@ -41,6 +43,9 @@ bool role_thread_start(const struct role_thread_options *options, struct role_th
 
 /* From any thread; `thread` is void so that it fits callbacks. */
 void role_thread_knock(void *thread);
+
+/* No further step begins.  role_thread_stop() must follow; NULL is fine. */
+void role_thread_ask_to_stop(struct role_thread *t);
 
 /* Lets the running step end and joins; NULL is fine. */
 void role_thread_stop(struct role_thread *thread);

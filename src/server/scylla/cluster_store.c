@@ -256,7 +256,8 @@ static bool step_probe(void *ctx, int64_t until_us UNUSED, int64_t *due_us, stru
 
 static bool start_probe(struct cluster_store *c, struct err *err)
 {
-	const struct role_thread_options thread = { "probe", c, step_probe, .clock = c->clock };
+	const struct role_thread_options thread = { "probe", c, step_probe, .clock = c->clock,
+						    .is_urgent = true };
 
 	return !c->use.readiness ||
 	       (quorum_probe_new(store_scylla_session(c->backend), c->config->store.scylla.keyspace,
@@ -346,7 +347,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 static bool start(struct cluster_store *c, struct rand *rand, struct err *err)
 {
 	const struct role_thread_options thread = {
-		.name = "leases", .role = c, .step = step, .clock = c->clock
+		.name = "leases", .role = c, .step = step, .clock = c->clock, .is_urgent = true
 	};
 
 	name_holder(c, rand);

@@ -124,6 +124,12 @@ static bool step_reconciler(void *reconciler, int64_t until_us UNUSED, int64_t *
 	return reconciler_step(reconciler, due_us, err);
 }
 
+static bool step_reports(void *reconciler, int64_t until_us UNUSED, int64_t *due_us,
+			 struct err *err)
+{
+	return reconciler_lane_step(reconciler, 0, due_us, err);
+}
+
 static bool step_fleet(void *server, int64_t until_us UNUSED, int64_t *due_us,
 		       struct err *err UNUSED)
 {
@@ -229,11 +235,13 @@ static void start_roles(struct rig *r, struct rig_server *s, unsigned instance)
 									  step_planner });
 	s->reconciler_thread = start_thread(
 		r, (struct role_thread_options){ "reconciler", s->reconciler, step_reconciler });
+	s->reports_thread = start_thread(r, (struct role_thread_options){ "reports", s->reconciler,
+									  step_reports });
 	s->fleet_thread = start_thread(r, (struct role_thread_options){ "fleet", s, step_fleet });
 	rig_check(bus_subscribe(s->bus, BUS_PIN_REQUEST, 0, role_thread_knock, s->planner_thread,
 				&err) &&
 			  bus_subscribe(s->bus, BUS_PIN_STATUS, 0, role_thread_knock,
-					s->reconciler_thread, &err),
+					s->reports_thread, &err),
 		  &err);
 }
 
@@ -285,6 +293,7 @@ void rig_stop_server(struct rig *r, unsigned server)
 			  bus_subscribe(s->bus, BUS_PIN_STATUS, 0, NULL, NULL, &err),
 		  &err);
 	role_thread_stop(TAKE(s->reconciler_thread));
+	role_thread_stop(TAKE(s->reports_thread));
 	role_thread_stop(TAKE(s->planner_thread));
 	cluster_free(TAKE(s->cluster));
 	reconciler_free(TAKE(s->reconciler));

@@ -54,7 +54,7 @@ struct rig_server {
 	struct reconciler *reconciler;
 	struct grpc_server grpc;
 	struct http_server *http;
-	struct role_thread *planner_thread, *reconciler_thread, *fleet_thread;
+	struct role_thread *planner_thread, *reconciler_thread, *reports_thread, *fleet_thread;
 
 	_Atomic uint64_t shards;
 	atomic_uint assigned; /* assignments that left this server */

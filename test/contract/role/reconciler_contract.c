@@ -376,39 +376,28 @@ static void a_step_of_a_sweep_asks_for_all_of_its_cids_at_once(void **state UNUS
 	assert_int_equal(steps_to_sweep(60, true), steps_to_sweep(20, true));
 }
 
-/* A worker tells something while a sweep reads what it is to look at. */
-static void report_once(void *ctx, enum table table)
+static void a_sweep_waits_for_queued_reports_but_not_for_long(void **state UNUSED)
 {
-	struct roles *r = ctx;
-	const struct bus_msg msg = { .topic = BUS_PIN_STATUS,
-				     .cid = roles_cid(r, 0),
-				     .peer_no = 1,
-				     .copy = { .stamp = 1 } };
+	CLEANUP(roles_free) struct roles *r = one_node_with(200);
 	struct err err;
-
-	if (table != TABLE_PINS_BY_CID)
-		return;
-	r->failing.before_read = NULL;
-	assert_true(bus_publish(r->bus, &msg, 1, &err));
-}
-
-static void reports_are_taken_before_a_sweep_looks_at_what_it_has_read(void **state UNUSED)
-{
-	CLEANUP(roles_free) struct roles *r = one_node_with(20);
-	struct reconciler_state before, after;
-	struct err err = { 0 };
 	int64_t due;
 
 	order(r, false, false);
-	lose_rows_by_peer(r, 20);
-	reconciler_state(r->reconciler, &before);
-	r->failing.before_read = report_once;
-	r->failing.ctx = r;
-	if (!reconciler_step(r->reconciler, &due, &err))
-		fail_msg("%s", err.text);
-	reconciler_state(r->reconciler, &after);
-	assert_int_equal(after.swept, 20);
-	assert_int_equal(after.reports, before.reports + 1);
+	sweep_to(r, 64);
+	for (unsigned i = 0; i < 64; i++) {
+		const struct bus_msg msg = { .topic = BUS_PIN_STATUS,
+					     .cid = roles_cid(r, i),
+					     .peer_no = 1,
+					     .copy = { .stamp = 1 } };
+
+		assert_true(bus_publish(r->bus, &msg, 1, &err));
+	}
+	r->now += SWEEP_PUT_OFF_US / 2;
+	assert_true(reconciler_step(r->reconciler, &due, &err));
+	assert_int_equal(swept(r), 64);
+	r->now += SWEEP_PUT_OFF_US;
+	assert_true(reconciler_step(r->reconciler, &due, &err));
+	assert_int_equal(swept(r), 128);
 }
 
 /* The store reads 512 facts at once, and each of these CIDs has two. */
@@ -708,7 +697,7 @@ int main(void)
 		cmocka_unit_test(a_sweep_counts_each_cid_under_its_prefix),
 		cmocka_unit_test(what_the_last_sweep_counted_is_known_after_a_restart),
 		cmocka_unit_test(a_step_of_a_sweep_asks_for_all_of_its_cids_at_once),
-		cmocka_unit_test(reports_are_taken_before_a_sweep_looks_at_what_it_has_read),
+		cmocka_unit_test(a_sweep_waits_for_queued_reports_but_not_for_long),
 		cmocka_unit_test(a_step_of_a_sweep_reads_no_second_time_for_a_few_cids_more),
 		cmocka_unit_test(a_sweep_gets_past_what_cannot_be_read),
 		cmocka_unit_test(a_drain_gets_past_what_cannot_be_read_and_stops_no_sweep),

@@ -88,6 +88,7 @@ struct replan_options roles_replan(struct roles *r)
 					.watch = r->watch,
 					.reservations = r->reservations,
 					.throttles = r->throttles,
+					.views = r->views,
 					.instance = 1,
 					.policy = &r->replan_policy,
 					.events = { .ctx = r,
@@ -145,10 +146,41 @@ static int64_t scan_interval(const struct roles *r)
 	return or_else(r->options.scan_us, 5 * US_PER_MIN);
 }
 
+static unsigned lanes(const struct roles *r)
+{
+	return (unsigned)or_else(r->options.lanes, 1);
+}
+
+static unsigned lane_of_cid(void *roles, struct slice cid)
+{
+	const struct roles *r = roles;
+
+	return lane_of_shard(bucket_shard(store_bucket(r->store, cid)), lanes(r));
+}
+
+unsigned roles_lane(struct roles *r, unsigned n)
+{
+	return lane_of_cid(r, roles_cid(r, n));
+}
+
 static void make_planner(struct roles *r)
 {
-	r->planner = planner_new(&(struct planner_options){
-		.replan = roles_replan(r), .poll_us = 5 * US_PER_S, .batch_max = batch_max(r) });
+	struct planner_options options = { .replan = roles_replan(r),
+					   .poll_us = 5 * US_PER_S,
+					   .batch_max = batch_max(r) };
+
+	options.replan.role = r->planner_role = lanes(r) > 1 ? replan_role_new() : NULL;
+	for (unsigned i = 0; i < lanes(r); i++) {
+		options.lane = (struct shard_lane){ .index = i, .count = lanes(r) };
+		r->planners[i] = planner_new(&options);
+	}
+}
+
+static void free_planner(struct roles *r)
+{
+	for (unsigned i = 0; i < lanes(r); i++)
+		planner_free(r->planners[i]);
+	replan_role_free(r->planner_role);
 }
 
 static void make_ttl(struct roles *r)
@@ -166,6 +198,7 @@ static void make_reconciler(struct roles *r)
 					      .peers_us = 5 * US_PER_S,
 					      .sweep_us = or_else(r->options.sweep_us, US_PER_H),
 					      .pace_us = US_PER_MS,
+					      .lanes = lanes(r),
 					      .batch_max = batch_max(r) });
 }
 
@@ -237,7 +270,11 @@ struct roles *roles_new(const struct roles_options *options)
 	if (options->remembers)
 		store_remember_changes(r->store);
 	r->bus = bus_local_new(&(struct bus_local_options){
-		.queue_max = options->bus_queue ? options->bus_queue : BUS_QUEUE });
+		.queue_max = options->bus_queue ? options->bus_queue : BUS_QUEUE,
+		.lanes = lanes(r),
+		.lane_of = lane_of_cid,
+		.lane_ctx = r });
+	r->views = lanes(r) > 1 ? node_views_new() : NULL;
 	bus_local_route(r->bus, (struct bus_router){ .ctx = r, .divert = send_encoded });
 	set_policies(r);
 	r->held_back = held_back_new();
@@ -275,7 +312,7 @@ void roles_restart_worker(struct roles *r)
 
 void roles_restart_planner(struct roles *r)
 {
-	planner_free(r->planner);
+	free_planner(r);
 	make_planner(r);
 }
 
@@ -289,7 +326,7 @@ void roles_rest(struct roles *r, int64_t us)
 {
 	r->now += us;
 	ttl_free(r->ttl);
-	planner_free(r->planner);
+	free_planner(r);
 	worker_free(r->worker);
 	r->worker = NULL;
 	cluster_free(r->cluster);
@@ -314,7 +351,8 @@ void roles_free(struct roles *r)
 	cluster_free(r->cluster);
 	ttl_free(r->ttl);
 	reconciler_free(r->reconciler);
-	planner_free(r->planner);
+	free_planner(r);
+	node_views_free(r->views);
 	pins_free(r->pins);
 	bus_close(r->bus);
 	store_close(r->store);
@@ -332,16 +370,20 @@ void roles_free(struct roles *r)
 /* One step of each; gives the earliest time that one of them wants to be called at. */
 static int64_t step_all(struct roles *r)
 {
-	int64_t due[4];
+	int64_t due[3 + 2 * ROLES_LANES_MAX], *next = due;
 	struct err err = { 0 };
+	bool ok = true;
 
-	if (!planner_step(r->planner, &due[0], &err) ||
-	    !worker_step(r->worker, r->now, &due[1], &err) ||
-	    !reconciler_step(r->reconciler, &due[2], &err) || !ttl_step(r->ttl, &due[3], &err))
+	for (unsigned i = 0; ok && i < lanes(r); i++)
+		ok = planner_step(r->planners[i], next++, &err);
+	ok = ok && worker_step(r->worker, r->now, next++, &err);
+	for (unsigned i = 0; ok && i < lanes(r); i++)
+		ok = reconciler_lane_step(r->reconciler, i, next++, &err);
+	if (!ok || !reconciler_step(r->reconciler, next++, &err) || !ttl_step(r->ttl, next++, &err))
 		fail_msg("%s", err.text);
-	for (int i = 1; i < 4; i++)
-		if (due[i] < due[0])
-			due[0] = due[i];
+	while (--next > due)
+		if (*next < due[0])
+			due[0] = *next;
 	return due[0];
 }
 

@@ -22,11 +22,13 @@
 #include "store/mem/store_mem.h"
 
 #define ROLES_NODES_MAX 300
+#define ROLES_LANES_MAX 8
 
 struct roles_options { /* zero means what `roles.c` says */
 	unsigned nodes;
 	unsigned max_fetches;
-	bool dags; /* CIDs are dag-pb instead of raw blocks */
+	unsigned lanes; /* of the planner and the reconciler */
+	bool dags;      /* CIDs are dag-pb instead of raw blocks */
 	int64_t scan_us, sweep_us, compare_us;
 	size_t batch_max, bus_queue;
 	unsigned guard_permille, guard_least;
@@ -56,8 +58,13 @@ struct roles {
 	struct reservations *reservations;
 	struct throttles *throttles;
 	struct fake_kubo *fake;
-	struct kubo *kubo; /* the worker's */
-	struct planner *planner;
+	struct kubo *kubo;                /* the worker's */
+	struct node_views *views;         /* NULL with one lane */
+	struct replan_role *planner_role; /* likewise */
+	union {
+		struct planner *planner; /* of the first lane */
+		struct planner *planners[ROLES_LANES_MAX];
+	};
 	struct reconciler *reconciler;
 	struct ttl *ttl;
 	struct worker *worker;
@@ -98,6 +105,9 @@ void roles_run(struct roles *r, int64_t us);
 /* A raw CID, distinct for each `n`, binary; and as Kubo prints it. */
 struct slice roles_cid(struct roles *r, unsigned n);
 const char *roles_text(struct roles *r, unsigned n);
+
+/* The lane of CID `n`. */
+unsigned roles_lane(struct roles *r, unsigned n);
 
 /* Asks for CID `n` as `owner`; `ask` may say more (NULL: nothing). */
 struct ulid roles_pin(struct roles *r, const char *owner, unsigned n, const struct pin_ask *ask);
