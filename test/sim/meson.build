@@ -2,7 +2,7 @@
 sim_world = declare_dependency(
   link_with: static_library('sim_world',
     'check.c', 'check_deleted.c', 'check_found.c', 'check_lists.c', 'check_settings.c', 'check_usage.c', 'check_whole.c', 'fiber.c', 'limits.c', 'operator.c', 'process.c',
-    'restore.c', 'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'users.c', 'world.c',
+    'restore.c', 'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'sim_merge.c', 'users.c', 'world.c',
     include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing]),
   include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing, allocator])
 pinfold_sim = executable('pinfold-sim', 'main.c', 'scenarios.c', 'check_tenants.c', dependencies: sim_world,

@@ -310,7 +310,11 @@ static void run_worker(struct role_fiber *rf)
 
 bool sim_open_server(struct process *p, struct err *err)
 {
-	if (!store_open(store_mem_attach(p->sim->mem, &p->clock, 0, p),
+	struct store_backend *backend = store_mem_attach(p->sim->mem, &p->clock, 0, p);
+
+	if (!p->sim->shape.serial && p->sim->seed / 12 % 2 == 0) /* with each number of lanes */
+		sim_merge_writes(p, backend);
+	if (!store_open(backend,
 			&(struct store_options){ .instance = p->instance,
 						 .clock = &p->clock,
 						 .rand = &p->rand.base,

@@ -85,13 +85,16 @@ static size_t pick(void *ctx, size_t n)
 }
 
 /* One place to interleave at a call is enough: what runs between two calls is nobody else's. */
-static enum store_mem_fate draw_fate(struct sim *sim, struct process *p, enum store_mem_call call,
-				     const struct store_write *write)
+enum store_mem_fate sim_draw_fate(struct process *p, enum store_mem_call call,
+				  const struct store_write *write)
 {
+	struct sim *sim = p->sim;
 	const struct sim_fault *f = &sim->fault;
 
-	if (!p || sim->frozen)
-		return FATE_LAND; /* the checker's handle */
+	if (sim->frozen)
+		return FATE_LAND;
+	if (sim->group_fate)
+		return *sim->group_fate;
 	if (!dull(sim, call, write))
 		sim_yield(sim);
 	if (p->killed || !sim_servers_run(sim))
@@ -112,7 +115,8 @@ static enum store_mem_fate draw_fate(struct sim *sim, struct process *p, enum st
 static enum store_mem_fate fate(void *ctx, void *instance, enum store_mem_call call,
 				const struct store_write *write)
 {
-	enum store_mem_fate drawn = draw_fate(ctx, instance, call, write);
+	/* The checker's handle has no instance. */
+	enum store_mem_fate drawn = instance ? sim_draw_fate(instance, call, write) : FATE_LAND;
 
 	if (call == STORE_MEM_WRITE && drawn <= FATE_LATE)
 		sim_note_write(ctx, write);

@@ -212,6 +212,7 @@ struct sim {
 	bool rebalance;             /* an operator's order that no core has taken yet */
 	bool release;               /* likewise */
 	bool frozen;                /* the scheduler itself uses the store */
+	const enum store_mem_fate *group_fate; /* of the merged write that is landing; else NULL */
 	struct sim_restore restore;
 	struct sim_changes changes;
 	int64_t began; /* mono */
@@ -268,6 +269,12 @@ unsigned sim_cid_of(const struct sim *sim, struct slice cid);
 unsigned sim_node_of_peer(struct slice peer_id);
 /* True `ppm` times in a million. */
 bool sim_chance(struct sim *sim, unsigned ppm);
+
+/* Lets others run, and then decides what happens to a store call of the process. */
+enum store_mem_fate sim_draw_fate(struct process *p, enum store_mem_call call,
+				  const struct store_write *write);
+/* Has a loose back end merge the concurrent writes of a process (sim_merge.c). */
+void sim_merge_writes(struct process *p, struct store_backend *backend);
 
 /* A bus handle of one process on the world's lossy bus. */
 struct sim_bus *sim_bus_new(struct sim *sim);

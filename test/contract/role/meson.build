@@ -7,7 +7,7 @@ roles = declare_dependency(
 much_in_one_thread = ['reconciler_burials', 'room', 'worker_compare', 'worker_strays']
 slow_under_asan = ['deny', 'reconciler', 'reconciler_counts', 'reconciler_peers', 'shared_copies', 'worker', 'worker_confirm',
   'worker_nodes', 'worker_removals', 'worker_scrub']
-foreach t : ['deferred', 'deny', 'embedded_path', 'placing', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_counts',
+foreach t : ['deferred', 'deny', 'embedded_path', 'lanes', 'placing', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_counts',
   'reconciler_orders', 'reconciler_peers', 'room', 'roster', 'shared_copies', 'ttl', 'worker', 'worker_compare', 'worker_confirm',
   'undo', 'worker_faults', 'worker_limits', 'worker_nodes', 'worker_probes', 'worker_protect', 'worker_reports',
   'worker_removals', 'worker_retries', 'worker_room', 'worker_scrub', 'worker_sizes', 'worker_space', 'worker_strays']
