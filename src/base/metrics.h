@@ -78,7 +78,8 @@ enum metric {
 	METRIC_HTTP_REQUESTS,      /* api, http status class */
 	METRIC_HTTP_SECONDS,       /* api */
 	METRIC_HTTP_CONNECTIONS,
-	METRIC_HTTP_REFUSED,     /* why */
+	METRIC_HTTP_REFUSED, /* why */
+	METRIC_HTTP_DELAYED,
 	METRIC_CONTENT_BYTES,    /* via */
 	METRIC_CONTENT_ACTIVE,   /* gauge: via */
 	METRIC_CONTENT_FAILURES, /* via */

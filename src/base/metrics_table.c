@@ -321,6 +321,10 @@ const struct metric_def metric_defs[METRICS] = {
 				  "handler, by reason.",
 				  METRIC_COUNTER,
 				  { LABEL("reason", refusals) } },
+	[METRIC_HTTP_DELAYED] = { "http_delayed_total",
+				  "Requests and pieces of bulk calls that waited for their owner's "
+				  "earlier changes, on a cluster store.",
+				  METRIC_COUNTER },
 	[METRIC_CONTENT_BYTES] = { "content_sent_bytes_total",
 				   "Bytes of content that were read from nodes for clients.",
 				   METRIC_COUNTER,

@@ -416,7 +416,7 @@ const struct option_row option_rows[] = {
 	INT("http.loops", http.loops, "1", "1", "64", "Number of event loop threads."),
 	INT("http.workers", http.workers, "0", "0", "1024",
 	    "Number of threads that handle HTTP requests. 0 chooses the number of CPUs plus 2, but "
-	    "at least 64 with ScyllaDB or Cassandra. RocksDB gets 8 more, for path lookups. "
+	    "at least 96 with ScyllaDB or Cassandra. RocksDB gets 8 more, for path lookups. "
 	    "Uploads, other "
 	    "streams and the polls of workers have threads of their own."),
 	INT("http.backlog", http.backlog, "1024", "1", "65535", "Listen backlog."),

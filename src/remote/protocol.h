@@ -31,6 +31,7 @@ typedef Pinfold__V1__UnpinCheck PbUnpinCheck;
 typedef Pinfold__V1__Witness PbWitness;
 typedef Pinfold__V1__Batch PbBatch;
 typedef Pinfold__V1__Item PbItem;
+typedef Pinfold__V1__Backlog PbBacklog;
 typedef Pinfold__V1__WorkerState PbWorkerState;
 typedef Pinfold__V1__NodeState PbNodeState;
 typedef Pinfold__V1__Fetch PbFetch;

@@ -9,7 +9,7 @@
 #include "server/process.h"
 #include "server/server.h"
 
-#define CLUSTER_THREADS 64
+#define CLUSTER_THREADS 96
 
 /* As many as can run, and some for those who wait for the disk; more only take turns.  On a cluster
  * nearly all of a handler's time is waiting. */
@@ -23,6 +23,12 @@ static unsigned handler_threads(const struct server *s)
 	/* A path lookup waits for its node. */
 	return (n > least ? n : least) +
 	       (s->config->store.kind == STORE_SCYLLA ? 0 : NODE_LOOKUPS_MAX);
+}
+
+/* A third of the threads stays free for reads and for other owners. */
+unsigned listeners_calls_per_owner(const struct server *s)
+{
+	return store_is_atomic(s->store) ? 0 : handler_threads(s) - handler_threads(s) / 3;
 }
 
 static bool listen_side(struct server *s, struct http_server_options o, enum side_listener which,

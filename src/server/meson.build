@@ -5,6 +5,7 @@ server = declare_dependency(
     'attention_thread.c',
     'traffic_thread.c',
     'auth_server.c',
+    'backlog_thread.c',
     'billing_bus.c',
     'billing_metrics.c',
     'billing_server.c',

@@ -280,7 +280,7 @@ static bool start_thread(struct server *s, const char *name, void *role,
 static bool start_roles(struct server *s, struct err *err)
 {
 	return start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
-	       lanes_start(s, err) &&
+	       lanes_start(s, err) && backlog_thread_start(s, err) &&
 	       start_thread(s, "reconciler", s->reconciler, step_reconciler, NULL,
 			    &s->reconciler_thread, err) &&
 	       start_thread(s, "fleet", s, step_fleet, NULL, &s->fleet_thread, err) &&
@@ -427,6 +427,7 @@ static void make_api(struct server *s)
 		.sole_since_us = sole_since_us,
 		.peer_up_us = c->peer.suspect_us,
 		.peer_watch = s->watch,
+		.calls_per_owner = listeners_calls_per_owner(s),
 		.readiness = &s->readiness,
 		.metrics = s->metrics,
 		.slo = s->counting.slo,
@@ -504,6 +505,11 @@ static void keys_changed(void *hub)
 	hub_keys_changed(hub);
 }
 
+static void backlog_announced(void *server, unsigned member, struct slice_list owners)
+{
+	api_set_behind(((struct server *)server)->api, member, owners);
+}
+
 static struct ip worker_address(void *server, const struct http_request *req)
 {
 	const struct proxy_rules rules = proxies_of(server);
@@ -535,6 +541,7 @@ static bool start_hub(struct server *s, struct err *err)
 		.client_address = worker_address,
 		.assigned = assigned,
 		.changed = requests_changed,
+		.backlog = backlog_announced,
 		.summarize = summaries_answer,
 	};
 
@@ -709,6 +716,7 @@ void server_free(struct server *s)
 	http_server_free(s->http);
 	traffic_thread_stop(s);
 	nodes_local_close(s->worker ? s->nodes : NULL);
+	backlog_thread_stop(s);
 	counting_stop(&s->counting);
 	role_thread_stop(s->worker_thread);
 	role_thread_stop(s->reconciler_thread);

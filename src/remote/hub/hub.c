@@ -113,6 +113,18 @@ void hub_status_changed(struct hub *hub, const struct pin_event *event)
 	hub_broadcast(hub, ITEM(CHANGE, change, &change));
 }
 
+void hub_announce_backlog(struct hub *hub, struct slice_list owners)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbBacklog *backlog = PB_NEW(backlog, mem);
+
+	backlog->n_owners = owners.n < BACKLOG_OWNERS_MAX ? owners.n : BACKLOG_OWNERS_MAX;
+	backlog->owners = arena_new_array(mem, char *, backlog->n_owners);
+	for (size_t i = 0; i < backlog->n_owners; i++)
+		backlog->owners[i] = (char *)arena_printf(mem, "%.*s", SLICE_FMT(owners.at[i]));
+	hub_broadcast(hub, ITEM(BACKLOG, backlog, backlog));
+}
+
 void hub_keys_changed(struct hub *hub)
 {
 	PbNothing nothing = PINFOLD__V1__NOTHING__INIT;

@@ -44,6 +44,8 @@ struct hub_options { /* what it points to outlives the hub */
 	void (*assigned)(void *ctx, const struct bus_msg *msg);
 	/* Another server has changed the status of a request for the CID. */
 	void (*changed)(void *ctx, struct slice cid);
+	/* Another server has named the owners whose work it is behind with.  May be NULL. */
+	void (*backlog)(void *ctx, unsigned member, struct slice_list owners);
 	/* Answers another server's query about this one's shards. */
 	void (*summarize)(void *ctx, const PbSummaryQuery *query, PbSummary *out,
 			  struct arena *mem);
@@ -79,6 +81,11 @@ bool hub_others_upload(struct hub *hub);
 
 /* Records a status change that this server made, and sends it to the others. */
 void hub_status_changed(struct hub *hub, const struct pin_event *event);
+
+#define BACKLOG_OWNERS_MAX 1024 /* that are sent */
+
+/* Tells the other servers which owners' work this one is behind with. */
+void hub_announce_backlog(struct hub *hub, struct slice_list owners);
 
 /* Makes the other servers forget their cached keys, and waits briefly until they have. */
 void hub_keys_changed(struct hub *hub);

@@ -72,6 +72,17 @@ static void take_phase(struct hub *hub, const PbItem *item, uint64_t sender_bit)
 		hub->stopping &= ~sender_bit;
 }
 
+static void take_backlog(struct hub *hub, const PbBacklog *backlog, unsigned sender,
+			 struct arena *mem)
+{
+	struct slice_list owners = { .at = arena_new_array(mem, struct slice, backlog->n_owners) };
+
+	for (size_t i = 0; i < backlog->n_owners && i < BACKLOG_OWNERS_MAX; i++)
+		owners.at[owners.n++] = slice_str(backlog->owners[i]);
+	if (hub->options.backlog)
+		hub->options.backlog(hub->options.ctx, sender, owners);
+}
+
 static void take_item(struct hub *hub, const PbItem *item, unsigned sender, struct arena *mem)
 {
 	if (item->kind_case == ITEM_KIND(MESSAGE))
@@ -92,6 +103,8 @@ static void take_item(struct hub *hub, const PbItem *item, unsigned sender, stru
 		take_phase(hub, item, UINT64_C(1) << sender);
 	else if (item->kind_case == ITEM_KIND(CHANGE))
 		take_change(hub, item->change);
+	else if (item->kind_case == ITEM_KIND(BACKLOG) && sender < MEMBERS_MAX)
+		take_backlog(hub, item->backlog, sender, mem);
 	else if (item->kind_case == ITEM_KIND(KEYS_CHANGED))
 		keys_forget_cached(hub->options.keys);
 }

@@ -26,6 +26,7 @@
 #include "planning/shortage.h"
 #include "planning/unplaced.h"
 #include "role/api/client_address.h"
+#include "role/api/pace.h"
 #include "role/attention/attention.h"
 #include "role/reconciler/reconciler.h"
 #include "role/reconciler/spread.h"
@@ -152,6 +153,8 @@ struct api_options { /* what they point to outlives the api */
 	struct proxy_rules proxies;
 	bool hide_node_usage; /* disk use and foreign pins are for operators only */
 
+	unsigned
+		calls_per_owner; /* that change pins and run at once (pace.h); 0: none is delayed */
 	struct api_orders orders;
 	struct api_billing billing;
 	struct api_follows follows;
@@ -190,6 +193,9 @@ void api_gateway_app(struct api *api, struct http_app *out);
 
 /* Says how many servers share the rate limits.  Any thread. */
 void api_set_servers(struct api *api, unsigned n);
+
+/* As pace_set_behind(), from any thread. */
+void api_set_behind(struct api *api, unsigned source, struct slice_list owners);
 
 /* Starts no further upload, download or gateway request, because the server stops.  Any thread. */
 void api_refuse_transfers(struct api *api);

@@ -37,7 +37,7 @@ struct api {
 	struct users *users;
 	struct waiters *waiters;
 	struct delegates *delegates;
-	struct bulk_pace *bulk_pace;
+	struct pace *pace;                 /* NULL: no call is delayed */
 	struct psa_counts *psa_counts;
 	atomic_bool refuses_transfers;
 	struct upload_shared *upload_shared;
@@ -57,6 +57,8 @@ struct api {
 };
 
 #define ROUTE_PARAMS 1 /* of a path, at most */
+
+enum pacing { PACING_NONE, PACING_WAITS, PACING_RUNS, PACING_OVER };
 
 struct call {
 	struct api *api;
@@ -83,6 +85,11 @@ struct call {
 	bool ipfs_cluster;           /* it came to one of the two listeners of ipfs_cluster/ */
 	bool ipfs_proxy;             /* to the one of proxy.h */
 	bool psa;                    /* errors in the shape of /pins */
+	enum pacing pacing;
+	struct pace_turn turn; /* while it waits or runs */
+	struct span_ref
+		span_ref;      /* a copy, because the loop thread may end `span` while it waits */
+	int64_t delayed_until; /* mono; the latest end of its wait */
 };
 
 /* Returns false with *err after a fault; everything else is replied to. */
@@ -206,6 +213,23 @@ static inline bool call_sees_node_usage(const struct call *c)
 {
 	return !c->api->options.hide_node_usage || call_is_operator(c);
 }
+
+/* ---- back-pressure (call_pace.c) -------------------------------------------------------- */
+
+/* True if the route creates, changes or removes pins. */
+bool call_changes_pins(const struct call *c);
+
+/* True for a removal by an operator that names the owner, as in a take-down. */
+bool call_takes_down(const struct call *c);
+
+/* Asks for a turn of c->owner.  True: the request waits, and call_resume() follows; the caller returns at once. */
+bool call_must_wait(struct call *c);
+
+/* Gives the turn back, if the request has one. */
+void call_end_turn(struct call *c);
+
+/* Runs the handler of a request that has waited, unless its client has left or it would not be admitted now. */
+void call_resume(struct call *c, bool client_left);
 
 /* ---- the audit log (call_audit.c) ------------------------------------------------------- */
 

@@ -5,9 +5,9 @@ api_needs = [role, role_attention, nodes, content, interop, migrate, backup, jso
 api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',
-    'bulk_pace.c',
     'call.c',
     'call_audit.c',
+    'call_pace.c',
     'console/cookie.c',
     'console/files.c',
     'client_address.c',
@@ -42,6 +42,7 @@ api = declare_dependency(
     'ipfs_gateway/source.c',
     'ipfs_gateway/target.c',
     'once.c',
+    'pace.c',
     'pin_changes.c',
     'pin_json.c',
     'pin_reply.c',
@@ -116,7 +117,7 @@ api = declare_dependency(
     include_directories: inc, dependencies: api_needs),
   include_directories: inc, dependencies: api_needs)
 
-foreach t : ['bulk_pace',
+foreach t : ['pace',
     'ipfs_gateway/page_links', 'ipfs_gateway/redirects',
     'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'rate', 'router',
   'slot_wait']

@@ -11,10 +11,10 @@
 #include "content/stored.h"
 #include "content/upload.h"
 #include "net/url.h"
-#include "role/api/bulk_pace.h"
 #include "role/api/call.h"
 #include "role/api/ipfs_cluster/proxy.h"
 #include "role/api/once.h"
+
 
 static uint64_t random_secret(void)
 {
@@ -22,6 +22,11 @@ static uint64_t random_secret(void)
 
 	rand_init_system(&rand);
 	return rand_u64(&rand);
+}
+
+static void wake_call(void *token)
+{
+	http_token_wake(token);
 }
 
 struct api *api_new(const struct api_options *options)
@@ -58,7 +63,8 @@ struct api *api_new(const struct api_options *options)
 	api->gateway_replies = fair_cache_new(options->gateway.cache_bytes, random_secret());
 	api->proxy_paths = fair_cache_new(PROXY_PATHS_BYTES, random_secret());
 	api->stored = stored_new(options->nodes, api->node_loads, options->clock);
-	api->bulk_pace = bulk_pace_new();
+	if (options->calls_per_owner > 0)
+		api->pace = pace_new(options->calls_per_owner, wake_call);
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
 	delegates_follow(api->delegates, options->peer_watch);
 	return api;
@@ -68,7 +74,7 @@ void api_free(struct api *api)
 {
 	if (!api)
 		return;
-	bulk_pace_free(api->bulk_pace);
+	pace_free(api->pace);
 	delegates_free(api->delegates);
 	upload_shared_free(api->upload_shared);
 	node_pool_free(api->node_pool);
@@ -95,6 +101,12 @@ void api_set_servers(struct api *api, unsigned n)
 {
 	rate_set_servers(api->rate, n);
 	rate_set_servers(api->verify_rate, n);
+}
+
+void api_set_behind(struct api *api, unsigned source, struct slice_list owners)
+{
+	if (api->pace)
+		pace_set_behind(api->pace, source, owners, clock_mono_us(api->options.clock));
 }
 
 void api_refuse_transfers(struct api *api)
@@ -260,6 +272,26 @@ static bool run_handler(struct call *c, struct err *err)
 	return c->route->handler(c, err);
 }
 
+/* A bulk call waits before each piece instead, and the handler of an upload link finds its owner first. */
+static bool run_in_turn(struct call *c, struct err *err)
+{
+	const bool paces_itself = c->route->repeat == REPEAT_LINES || call_is_by_upload_link(c);
+
+	if (call_changes_pins(c) && !paces_itself && call_must_wait(c))
+		return true;
+	return run_handler(c, err);
+}
+
+static void finish(struct call *c, bool ok, const struct err *err)
+{
+	if (c->pacing == PACING_WAITS)
+		return;
+	call_end_turn(c);
+	if (!ok)
+		reply_fault(c, err);
+	call_audit(c);
+}
+
 static void answer(struct call *c)
 {
 	struct err err = { 0 };
@@ -269,9 +301,38 @@ static void answer(struct call *c)
 
 	SPAN_SCOPE(c->span);
 
-	if (!ok || (go && (!decode_params(c, &err) || !run_handler(c, &err))))
-		reply_fault(c, &err);
-	call_audit(c);
+	finish(c, ok && (!go || (decode_params(c, &err) && run_in_turn(c, &err))), &err);
+}
+
+static bool refuse_without_database(struct call *c)
+{
+	return !readiness_admit(c->api->options.readiness, c->res) &&
+	       reply_error(c, API_UNAVAILABLE, READINESS_NO_DATABASE "; nothing was changed");
+}
+
+static bool run_after_wait(struct call *c, struct err *err)
+{
+	bool good = true;
+
+	if (refuse_without_database(c))
+		return true;
+	if (!call_is_by_upload_link(c) && !call_key_is_good(c, &good, err))
+		return false;
+	if (!good)
+		return reply_unauthenticated(
+			c, "the credential or its role ended while the call waited");
+	return run_handler(c, err);
+}
+
+void call_resume(struct call *c, bool client_left)
+{
+	struct err err = { 0 };
+	SPAN_REF_SCOPE(c->span_ref);
+
+	if (client_left)
+		reply_error(c, API_UNAVAILABLE,
+			    "the connection was closed while the call waited; nothing was changed");
+	finish(c, client_left || run_after_wait(c, &err), &err);
 }
 
 static void handle(void *ctx, struct http_request *req, struct http_response *res)
@@ -295,9 +356,7 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 		reply_error(c, API_FORBIDDEN, PROXY_REFUSAL);
 	} else if (!c->route) {
 		reply_error(c, API_NOT_FOUND, "");
-	} else if (!call_is_at_once(c) && !readiness_admit(l->api->options.readiness, res)) {
-		reply_error(c, API_UNAVAILABLE, READINESS_NO_DATABASE "; nothing was changed");
-	} else {
+	} else if (call_is_at_once(c) || !refuse_without_database(c)) {
 		answer(c);
 	}
 }

@@ -1,14 +1,13 @@
 /* /v1/bulk: many pins or deny list entries by one request, NDJSON in and out. */
 #include "base/alloc.h"
 #include "base/log.h"
-#include "role/api/bulk_pace.h"
 #include "role/api/kept_copies.h"
 #include "role/api/pin_reply.h"
 #include "role/api/v1/v1_deny.h"
 #include "service/deny.h"
 
 #define LINE_MAX   (64 * 1024)
-#define PAUSES_MAX (5000 / HTTP_CONSUME_PAUSE_MS) /* in a row, so that no client times out */
+#define PAUSES_MAX (PACE_DELAY_MAX_US / US_PER_MS / HTTP_CONSUME_PAUSE_MS) /* in a row */
 
 enum bulk_op { BULK_CREATE, BULK_DELETE, BULK_DENY };
 
@@ -290,9 +289,6 @@ static bool run_verb(struct bulk *b, struct bulk_item *const *sound, size_t n,
 		ok = pins_create(pins, &b->call, asks, n, b->mem, results, &mark, &err);
 	else
 		ok = pins_remove(pins, &b->call, targets, n, b->mem, results, &mark, &err);
-	if (b->op != BULK_DENY)
-		bulk_pace_add(b->c->api->bulk_pace, b->c->owner, n,
-			      clock_mono_us(b->c->api->options.clock));
 	*error = ok ? API_UNKNOWN : api_error_fault(err.code);
 	/* A line is told only what is durable; other requests share the wait. */
 	ok = ok && store_sync(b->c->api->options.store, mark, &err);
@@ -458,17 +454,17 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 static bool pauses(void *arg)
 {
 	struct bulk *b = arg;
-	const struct api_options *o = &b->c->api->options;
-	struct bus_counters bus;
+	const struct api *api = b->c->api;
 
-	if (store_is_atomic(o->store) || b->op == BULK_DENY)
+	if (!api->pace || b->op == BULK_DENY || b->pauses >= PAUSES_MAX)
 		return false;
-	if (b->pauses++ >= PAUSES_MAX)
+	if (b->line == 0 && call_takes_down(b->c)) /* the pins of one CID fit into a chunk */
 		return false;
-	bus_counters(pins_options_of(o->pins)->bus, &bus);
-	return bulk_pace_delays(b->c->api->bulk_pace, b->c->owner,
-				bus.waiting[BUS_PIN_REQUEST] + bus.waiting[BUS_PIN_STATUS],
-				clock_mono_us(o->clock));
+	if (!pace_is_behind(api->pace, b->c->owner, clock_mono_us(api->options.clock)))
+		return false;
+	if (b->pauses++ == 0)
+		metrics_add(api->options.metrics, METRIC_HTTP_DELAYED, 0, 0, 1);
+	return true;
 }
 
 static void close_bulk(void *arg)

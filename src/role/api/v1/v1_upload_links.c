@@ -204,7 +204,8 @@ static bool refuse_link(struct call *c, const char *why)
 	return reply_error(c, API_NOT_FOUND, why);
 }
 
-/* Admits the request as one of the link's creator, from the uploader's address.  *go false: it was replied to. */
+/* Admits the request as one of the link's creator, from the uploader's address.  *go false: it was replied to,
+ * or it waits and comes here again. */
 static bool admit(struct link_upload *u, struct upload_link *link, bool *go, struct err *err)
 {
 	struct call *c = u->c;
@@ -225,6 +226,8 @@ static bool admit(struct link_upload *u, struct upload_link *link, bool *go, str
 		return refuse_link(c, refusal);
 	c->who = auth.who;
 	c->owner = link->owner;
+	if (call_must_wait(c))
+		return true;
 	return call_authorize(c, c->route->action, c->owner, go, err) &&
 	       (!*go || call_within_rate(c, go, err));
 }
