@@ -7,14 +7,14 @@ import json
 import time
 
 import servers
-from cql_requests import Cluster
+from cql_requests import Cluster, SimCluster
 from servers import until
 
 
-def cluster(test, n_nodes=1, **options):
+def cluster(test, n_nodes=1, kind=Cluster, **options):
     stack = contextlib.ExitStack()
     test.addCleanup(stack.close)
-    return Cluster(stack, test.dir / test.id(), n_nodes, **options)
+    return kind(stack, test.dir / test.id(), n_nodes, **options)
 
 
 class FrozenNode(servers.Story):
@@ -156,6 +156,72 @@ class Backlog(servers.Story):
             delayed.result()  # also while the backlog stays
         c.scylla.order("heal")
         c.scylla.order("release")
+
+
+def post_concurrently(c, n, key):
+    """The replies to `n` new pins from 32 callers."""
+    with concurrent.futures.ThreadPoolExecutor(32) as pool:
+        return list(pool.map(lambda pin: c.server.ask("POST", "/v1/pins", pin, key), [c.new_pin(1) for _ in range(n)]))
+
+
+class LoadOnce(servers.Story):
+    def test_the_first_callers_share_one_serial_read_and_one_new_audit_key(self):
+        c = cluster(self)
+        key = c.server.owner_key("new")
+        c.server.stop()
+        c.scylla.order("fault of=owner_stripes do=slow ms=300 times=0")
+        before = c.scylla.count("read owner_stripes")
+        c.server.start()
+        self.assertEqual({reply.status for reply in post_concurrently(c, 32, key)}, {202})
+        self.assertLessEqual(c.scylla.count("read owner_stripes") - before, 2)
+
+        key = c.server.owner_key("erased")
+        c.server.cli("audit", "erase", "erased", "--yes")
+        c.scylla.order("heal")
+        c.scylla.order("fault of=documents like=NOT.EXISTS do=slow ms=300 times=0")
+        before = c.scylla.count("slow")
+        self.assertEqual({reply.status for reply in post_concurrently(c, 32, key)}, {202})
+        self.assertLessEqual(c.scylla.count("slow") - before, 2)  # a periodic job may create a document too
+
+    def test_a_call_after_a_rest_refreshes_its_caches_together(self):
+        c = cluster(self, kind=SimCluster)
+        c.create()
+        c.clock.sleep(6)
+        c.refresh_caches()
+        c.clock.sleep(1.5, step=0.5)
+        c.scylla.order("fault op=EXECUTE like=^SELECT do=hold times=0")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            call, steps = pool.submit(c.create), 0
+            c.clock.settle()
+            while not call.done():
+                steps += 1
+                c.scylla.order("release")
+                c.clock.settle()
+        self.assertEqual(steps, 2)  # the caches, and the CID's records
+
+
+class MergedWrites(servers.Story):
+    def test_failures_lose_nothing_that_was_acknowledged_and_leave_the_audit_log_intact(self):
+        c = cluster(self)
+        key, acknowledged = c.server.owner_key("ada"), set()
+        for table in "event_log", "owner_pins", "owner_totals":
+            for fault in "error code=4352", "after code=4352", "error code=8704", "close":
+                c.scylla.order("heal")
+                c.scylla.order(f"fault of={table} do=slow ms=100")  # the next callers queue up behind it
+                c.scylla.order(f"fault of={table} do={fault} times=12")
+                replies = post_concurrently(c, 48, key)
+                acknowledged |= {reply.json["id"] for reply in replies if reply.status == 202}
+        c.scylla.order("heal")
+        self.assertTrue(200 < len(acknowledged) < 12 * 48, len(acknowledged))
+        listed = {pin["id"] for pin in c.server.ask("GET", "/v1/pins", key=key, limit=1000).json["pins"]}
+        self.assertLessEqual(acknowledged, listed)
+        self.assertGreaterEqual(sum(c.server.ask("GET", "/v1/usage", key=key).json["pins"].values()), len(acknowledged))
+        for program in servers.PROGRAM, servers.released_program():
+            c.server.stop()
+            c.server.command[0] = program
+            c.server.start().cli("audit", "verify")
+            records = c.server.cli("audit", "export", "--all-owners").stdout
+            self.assertEqual([pin for pin in acknowledged if pin not in records], [])
 
 
 if __name__ == "__main__":

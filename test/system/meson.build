@@ -40,8 +40,8 @@ test('system/cql_requests_long_fetch', find_program('python3'), args: [files('cq
 test('system/back_pressure', find_program('python3'), args: files('back_pressure_test.py'),
   depends: [pinfold, fake_kubo_server, sim_clock], env: servers_env, suite: ['system', 'once'], timeout: 300)
 test('system/cluster_load', find_program('python3'),
-  args: [files('cluster_load_test.py'), 'FrozenNode', 'UnreportedFetch', 'SplitBatch', 'Backlog'],
-  depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'more'], timeout: 300)
+  args: [files('cluster_load_test.py'), 'FrozenNode', 'UnreportedFetch', 'SplitBatch', 'Backlog', 'LoadOnce', 'MergedWrites'],
+  depends: [pinfold, fake_kubo_server, sim_clock], env: servers_env, suite: ['system', 'more'], timeout: 300)
 test('system/unwritten_index', find_program('python3'), args: [files('cluster_load_test.py'), 'UnwrittenIndex'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once', 'full'], timeout: 300)
 test('system/long_freeze', find_program('python3'), args: [files('cluster_load_test.py'), 'LongFreeze'],

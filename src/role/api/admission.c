@@ -183,6 +183,18 @@ static bool authenticate(struct call *c, struct err *err)
 	return true;
 }
 
+/* Nothing is read about another owner before the caller is known to have a role there. */
+static bool admit_known(struct call *c, bool *go, struct err *err)
+{
+	const bool names_owner = http_header_get(c->req, "Pinfold-Owner");
+
+	if (!names_owner && !call_refresh_caches(c, slice_str(c->who.owner), err))
+		return false;
+	if (!authorize_route(c, go, err) || (*go && !call_within_rate(c, go, err)))
+		return false;
+	return !names_owner || !*go || call_refresh_caches(c, c->owner, err);
+}
+
 bool call_admit(struct call *c, bool *go, struct err *err)
 {
 	c->address = call_address(c);
@@ -200,9 +212,7 @@ bool call_admit(struct call *c, bool *go, struct err *err)
 	}
 	if (!authenticate(c, err))
 		return false;
-	if (c->refused)
-		return true;
-	return authorize_route(c, go, err) && (!*go || call_within_rate(c, go, err));
+	return c->refused || admit_known(c, go, err);
 }
 
 bool call_key_is_good(const struct call *c, bool *good, struct err *err)

@@ -38,6 +38,8 @@ struct api {
 	struct waiters *waiters;
 	struct delegates *delegates;
 	struct pace *pace;                 /* NULL: no call is delayed */
+	struct single_flight *cache_loads; /* by owner */
+	struct thread_cache *cache_threads;
 	struct psa_counts *psa_counts;
 	atomic_bool refuses_transfers;
 	struct upload_shared *upload_shared;
@@ -230,6 +232,11 @@ void call_end_turn(struct call *c);
 
 /* Runs the handler of a request that has waited, unless its client has left or it would not be admitted now. */
 void call_resume(struct call *c, bool client_left);
+
+/* ---- caches (call_caches.c) ------------------------------------------------------------- */
+
+/* On a cluster store, refreshes what a call that changes the owner's pins will look up. */
+bool call_refresh_caches(const struct call *c, struct slice owner, struct err *err) MUST_CHECK;
 
 /* ---- the audit log (call_audit.c) ------------------------------------------------------- */
 

@@ -7,6 +7,7 @@ api = declare_dependency(
     'admission.c',
     'call.c',
     'call_audit.c',
+    'call_caches.c',
     'call_pace.c',
     'console/cookie.c',
     'console/files.c',

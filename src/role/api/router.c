@@ -5,6 +5,8 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/single_flight.h"
+#include "base/thread_cache.h"
 #include "content/fair_cache.h"
 #include "content/links.h"
 #include "content/published.h"
@@ -15,6 +17,7 @@
 #include "role/api/ipfs_cluster/proxy.h"
 #include "role/api/once.h"
 
+#define CACHE_THREADS_IDLE 16
 
 static uint64_t random_secret(void)
 {
@@ -63,6 +66,8 @@ struct api *api_new(const struct api_options *options)
 	api->gateway_replies = fair_cache_new(options->gateway.cache_bytes, random_secret());
 	api->proxy_paths = fair_cache_new(PROXY_PATHS_BYTES, random_secret());
 	api->stored = stored_new(options->nodes, api->node_loads, options->clock);
+	api->cache_loads = single_flight_new();
+	api->cache_threads = thread_cache_new(CACHE_THREADS_IDLE);
 	if (options->calls_per_owner > 0)
 		api->pace = pace_new(options->calls_per_owner, wake_call);
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
@@ -75,6 +80,8 @@ void api_free(struct api *api)
 	if (!api)
 		return;
 	pace_free(api->pace);
+	single_flight_free(api->cache_loads);
+	thread_cache_free(api->cache_threads);
 	delegates_free(api->delegates);
 	upload_shared_free(api->upload_shared);
 	node_pool_free(api->node_pool);

@@ -49,6 +49,20 @@ static bool decode_policy(const json_t *body, struct arena *mem, const void **ou
 	return true;
 }
 
+static bool get_policy(struct access *access, struct slice owner, struct cached **out,
+		       struct err *err)
+{
+	return cache_document(access->cache, &access->docs, policy_name(owner), ACCESS_CACHE_US,
+			      decode_policy, out, err);
+}
+
+bool policies_load(struct access *access, struct slice owner, struct err *err)
+{
+	CLEANUP(cached_release) struct cached *entry = NULL;
+
+	return get_policy(access, owner, &entry, err);
+}
+
 static bool check_policy(struct access *access, struct slice owner, const struct principal *who,
 			 const struct access_request *request, struct arena *mem,
 			 const char **denied, struct err *err)
@@ -57,8 +71,7 @@ static bool check_policy(struct access *access, struct slice owner, const struct
 	struct grants grants;
 	const char *why;
 
-	if (!cache_document(access->cache, &access->docs, policy_name(owner), ACCESS_CACHE_US,
-			    decode_policy, &entry, err))
+	if (!get_policy(access, owner, &entry, err))
 		return false;
 	if (!entry->value)
 		return true;

@@ -3,6 +3,7 @@
 #include <pthread.h>
 
 #include "base/alloc.h"
+#include "base/single_flight.h"
 #include "service/audit/chains.h"
 #include "service/audit/pin_events.h"
 #include "store/upgrade_state.h"
@@ -49,8 +50,10 @@ struct audit *audit_new(const struct audit_options *options)
 	const struct audit_options *o = options;
 
 	audit->options = *o;
-	audit->personal =
-		(struct personal_keys){ { o->store, o->clock }, cache_new(o->clock), o->rand };
+	audit->personal = (struct personal_keys){ .docs = { .store = o->store, .clock = o->clock },
+						  .cache = cache_new(o->clock),
+						  .rand = o->rand,
+						  .creations = single_flight_new() };
 	audit->chains = chains_new(o->store, o->clock, o->rand, o->secrets);
 	audit->last = &audit->first;
 	pthread_mutex_init(&audit->flushing, NULL);
@@ -72,6 +75,7 @@ void audit_free(struct audit *audit)
 	pin_events_free(audit->pin_events);
 	chains_free(audit->chains);
 	cache_free(audit->personal.cache);
+	single_flight_free(audit->personal.creations);
 	pthread_mutex_destroy(&audit->lock);
 	pthread_mutex_destroy(&audit->flushing);
 	xfree(audit);
@@ -118,6 +122,14 @@ static void write_personal(const struct audit_event *e, struct buf *out)
 		json_key_str(&w, "target", e->target);
 	json_key_cstr(&w, "reason", e->reason);
 	json_end_object(&w);
+}
+
+bool audit_load_key(struct audit *audit, struct slice owner, struct err *err)
+{
+	struct digest key;
+	bool found;
+
+	return personal_key_find(&audit->personal, owner, &key, &found, err);
 }
 
 static bool begin_event(struct audit *audit, const struct audit_event *e, int64_t time,

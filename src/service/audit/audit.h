@@ -68,6 +68,9 @@ bool audit_prepare(struct audit *audit, const struct audit_event *event, struct 
 /* `written` is false if the row is not stored, or may not be. */
 void audit_commit(struct audit *audit, struct audit_pending *pending, bool written);
 
+/* Brings the key that encrypts an owner's records into the cache. */
+bool audit_load_key(struct audit *audit, struct slice owner, struct err *err) MUST_CHECK;
+
 /* Queues a record.  Never blocks on the store. */
 void audit_queue(struct audit *audit, const struct audit_event *event);
 

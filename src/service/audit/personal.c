@@ -1,5 +1,7 @@
 #include "service/audit/personal.h"
 
+#include "base/single_flight.h"
+
 #define CACHE_US (30 * US_PER_S)
 #define ATTEMPTS 3
 
@@ -59,21 +61,35 @@ bool personal_key_find(const struct personal_keys *keys, struct slice owner, str
 	return true;
 }
 
-static bool create_key(const struct personal_keys *keys, struct slice owner, struct err *err)
+struct wanted_key {
+	const struct personal_keys *keys;
+	struct slice owner;
+};
+
+/* It looks again, because another thread may have finished since the caller did. */
+static bool create_key(void *ctx, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json_decref) json_t *body = NULL;
-	bool ok, created;
+	const struct wanted_key *w = ctx;
+	struct digest key;
+	bool ok, found, created;
 
-	body = json_pack("{ss}", "key", hex_random(keys->rand, DIGEST_LEN, mem));
-	ok = documents_create(&keys->docs, key_name(owner), body, 0, &created, err);
-	cache_forget_document(keys->cache, key_name(owner));
+	if (!personal_key_find(w->keys, w->owner, &key, &found, err))
+		return false;
+	if (found)
+		return true;
+	body = json_pack("{ss}", "key", hex_random(w->keys->rand, DIGEST_LEN, mem));
+	ok = documents_create(&w->keys->docs, key_name(w->owner), body, 0, &created, err);
+	cache_forget_document(w->keys->cache, key_name(w->owner));
 	return ok;
 }
 
 bool personal_key_ensure(const struct personal_keys *keys, struct slice owner, struct digest *out,
 			 struct err *err)
 {
+	struct wanted_key wanted = { .keys = keys, .owner = owner };
+
 	for (int i = 0; i < ATTEMPTS; i++) {
 		bool found;
 
@@ -81,8 +97,9 @@ bool personal_key_ensure(const struct personal_keys *keys, struct slice owner, s
 			return false;
 		if (found)
 			return true;
-		/* Concurrent creators can time each other out although one of them succeeds. */
-		if (!create_key(keys, owner, err) && err->code != ERR_TIMEOUT)
+		/* Servers can time each other out although one of them succeeds. */
+		if (!single_flight_run(keys->creations, owner, create_key, &wanted, err) &&
+		    err->code != ERR_TIMEOUT)
 			return false;
 	}
 	return err_set(err, ERR_UNAVAILABLE,

@@ -13,6 +13,7 @@ struct personal_keys {
 	struct documents docs;
 	struct cache *cache;
 	struct rand *rand;
+	struct single_flight *creations; /* by owner */
 };
 
 /* The owner's key, which is created if there is none. */

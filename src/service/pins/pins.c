@@ -1,5 +1,7 @@
 #include "service/pins/pins.h"
 
+#include <assert.h>
+
 #include "base/alloc.h"
 #include "service/pins/gateway_default.h"
 #include "service/pins/pin_ask.h"
@@ -58,6 +60,29 @@ bool pins_owner(struct pins *pins, struct slice owner, struct arena *mem,
 		const struct owner_row **out, struct err *err)
 {
 	return owners_get(pins->owners, owner, mem, out, err);
+}
+
+bool pins_load_cache(struct pins *pins, enum new_pin_cache cache, struct slice owner,
+		     struct err *err)
+{
+	const struct pins_options *o = &pins->options;
+	uint64_t bytes;
+	bool flag;
+
+	switch (cache) {
+	case NEW_PIN_GATEWAY_DEFAULT:
+		return gateway_default_is_off(pins, owner, &flag, err);
+	case NEW_PIN_DEBT:
+		return !o->in_debt || o->in_debt(o->in_debt_ctx, owner, &flag, err);
+	case NEW_PIN_DENY_LIST:
+		return store_deny_list_used(o->store, &flag, err);
+	case NEW_PIN_LEFTOVERS:
+		return o->max_leftover == 0 || leftovers_sum(o->leftovers, owner, 0, &bytes, err);
+	case NEW_PIN_CACHES:
+		break;
+	}
+	assert(!"a cache");
+	return true;
 }
 
 struct owner_bounds pins_bounds(const struct pins *pins, const struct owner_row *row)

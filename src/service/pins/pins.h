@@ -241,6 +241,18 @@ void pins_release(struct pins *pins, struct slice owner, struct pins_reservation
 bool pins_owner(struct pins *pins, struct slice owner, struct arena *mem,
 		const struct owner_row **out, struct err *err) MUST_CHECK;
 
+enum new_pin_cache { /* what a new pin is checked against, besides the owner's row */
+		     NEW_PIN_GATEWAY_DEFAULT,
+		     NEW_PIN_DEBT,
+		     NEW_PIN_DENY_LIST,
+		     NEW_PIN_LEFTOVERS,
+		     NEW_PIN_CACHES,
+};
+
+/* Refreshes one of those caches if that is due. */
+bool pins_load_cache(struct pins *pins, enum new_pin_cache cache, struct slice owner,
+		     struct err *err) MUST_CHECK;
+
 /* What he may have and do, by a row from pins_owner(). */
 struct owner_bounds pins_bounds(const struct pins *pins, const struct owner_row *row);
 

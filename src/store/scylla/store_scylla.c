@@ -8,6 +8,8 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/map.h"
+#include "base/single_flight.h"
 #include "cql/token.h"
 #include "store/locks.h"
 #include "store/scylla/among.h"
@@ -808,6 +810,8 @@ static void scylla_close(struct store_backend *b)
 
 	cql_close(s->db);
 	totals_free(s->totals);
+	single_flight_free(s->stripe_table.loads);
+	write_merger_free(s->merger);
 	stripes_free(s->statements.stripes);
 	bucket_locks_destroy(&s->locks);
 	pthread_mutex_destroy(&s->lock);
@@ -903,6 +907,7 @@ static bool attach(struct store_scylla *s, const struct store_scylla_options *op
 	s->source.clock = s->clock;
 	s->tombstones.statements = &s->statements;
 	s->stripe_table = (struct stripe_table){ .db = s->db,
+						 .loads = single_flight_new(),
 						 .keyspace = s->keyspace,
 						 .serial = s->serial,
 						 .clock = s->clock,

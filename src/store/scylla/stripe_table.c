@@ -1,5 +1,6 @@
 #include "store/scylla/stripe_table.h"
 
+#include "base/single_flight.h"
 #include "store/scylla/raw.h"
 
 #define REFRESH_US US_PER_MIN
@@ -112,14 +113,25 @@ static int64_t age_us(const struct stripe_table *t)
 	return mono > wall ? mono : wall;
 }
 
+static bool is_usable(const struct stripe_table *t)
+{
+	return age_us(t) < USABLE_US && t->loaded_invalidations == t->invalidations;
+}
+
+static bool load_unless_usable(void *table, struct err *err)
+{
+	return is_usable(table) || stripe_table_load(table, err);
+}
+
+/* Concurrent serial reads of one partition would time each other out. */
 bool stripe_table_refresh(struct stripe_table *t, struct err *err)
 {
-	int64_t age = age_us(t);
 	bool ok;
 
-	if (age >= USABLE_US || t->loaded_invalidations != t->invalidations)
-		return stripe_table_load(t, err);
-	if (age < REFRESH_US || atomic_flag_test_and_set(&t->refreshing))
+	while (!is_usable(t))
+		if (!single_flight_run(t->loads, SLICE_LIT(""), load_unless_usable, t, err))
+			return false;
+	if (age_us(t) < REFRESH_US || atomic_flag_test_and_set(&t->refreshing))
 		return true;
 	ok = stripe_table_load(t, err);
 	atomic_flag_clear(&t->refreshing);

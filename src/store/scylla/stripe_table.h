@@ -29,7 +29,8 @@ struct stripe_table {
 	const char *keyspace;
 	enum cql_consistency serial;
 	struct clock *clock;
-	struct stripes *stripes; /* the copy; borrowed */
+	struct stripes *stripes;     /* the copy; borrowed */
+	struct single_flight *loads; /* borrowed; only stripe_table_refresh() needs it */
 	/* Zero at first. */
 	atomic_flag refreshing;
 	_Atomic int64_t loaded_mono, loaded_wall; /* when the last successful read began */
