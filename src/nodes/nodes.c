@@ -75,6 +75,15 @@ void node_link_cancel(struct node_link *link)
 	link->cancelled = true;
 }
 
+bool node_link_check(const struct node_link *link, struct err *err)
+{
+	if (link->nodes->cancelled)
+		return err_set(err, ERR_CANCELED, "the server is stopping");
+	if (link->cancelled)
+		return err_set(err, ERR_CANCELED, "the call was cancelled");
+	return true;
+}
+
 const char *node_link_pin_name(const struct node_link *link)
 {
 	return link->pin_name;
@@ -149,12 +158,7 @@ bool node_call_step(struct node_call *call, struct kubo_step *step, struct err *
 	assert(!call->done && !call->failed);
 	assert(call->has_body || (step->last && step->body.len == 0));
 	step->done = false;
-	if (call->link->nodes->cancelled)
-		call->failed = !err_set(err, ERR_CANCELED, "the server is stopping");
-	else if (call->link->cancelled)
-		call->failed = !err_set(err, ERR_CANCELED, "the call was cancelled");
-	else
-		call->failed = !call->link->ops->step(call, step, err);
+	call->failed = !node_link_check(call->link, err) || !call->link->ops->step(call, step, err);
 	call->done = step->done;
 	if (call->failed && *call->name)
 		exchange_name_refusal(call->name, err);

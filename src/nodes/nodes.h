@@ -39,7 +39,7 @@ enum worker_gc nodes_collect(struct nodes *nodes, uint32_t peer_no, bool force);
 /* As worker_order_verify().  Only a worker that `scrubs` may be asked to read blocks. */
 bool nodes_verify(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order);
 
-/* For a server that stops: the next step of every call fails with ERR_CANCELED, so that no handler
+/* For a server that stops: the next step of every call fails with ERR_CANCELED, so that no thread
  * goes on waiting for a node. */
 void nodes_cancel_calls(struct nodes *nodes);
 

@@ -51,3 +51,6 @@ static inline bool node_link_is_cancelled(const struct node_link *link)
 {
 	return link->cancelled || link->nodes->cancelled;
 }
+
+/* Fails with ERR_CANCELED and the reason if the link's calls are cancelled. */
+bool node_link_check(const struct node_link *link, struct err *err) MUST_CHECK;

@@ -70,11 +70,17 @@ void follow_threads_knock(struct follow_threads *threads)
 	follower_knock(threads->follower);
 }
 
+void follow_threads_cancel(struct follow_threads *threads)
+{
+	if (threads)
+		atomic_store(&threads->stopping, true);
+}
+
 void follow_threads_stop(struct follow_threads *threads)
 {
 	if (!threads)
 		return;
-	atomic_store(&threads->stopping, true);
+	follow_threads_cancel(threads);
 	role_pool_stop(threads->pool);
 }
 

@@ -13,6 +13,9 @@ bool follow_threads_start(struct server *server, struct follow_threads **out,
 /* A follow has become due.  Any thread, also after a stop. */
 void follow_threads_knock(struct follow_threads *threads);
 
+/* Cancels running and later lookups, and does not wait.  NULL is fine. */
+void follow_threads_cancel(struct follow_threads *threads);
+
 /* Cancels running lookups and joins the threads.  NULL is fine. */
 void follow_threads_stop(struct follow_threads *threads);
 

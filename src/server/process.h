@@ -105,6 +105,11 @@ void summaries_answer(void *server, const PbSummaryQuery *query, PbSummary *out,
 /* Forgets what is known of other shards. */
 void summaries_keep_shards(struct server *s, uint64_t shards);
 
+/* ---- stopping.c ---- */
+
+/* Ends every wait for a node or a worker.  Call it before any thread is joined. */
+void stopping_cancel_node_calls(struct server *s);
+
 /* ---- traffic_thread.c ---- */
 
 /* Starts to flush the meter periodically. */

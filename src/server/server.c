@@ -698,6 +698,7 @@ void server_free(struct server *s)
 {
 	if (!s)
 		return;
+	stopping_cancel_node_calls(s);
 	role_thread_stop(s->attention_thread);
 	node_threads_free(s->node_threads);
 	transfer_threads_stop(s->transfers);
@@ -707,7 +708,6 @@ void server_free(struct server *s)
 	hub_stop(s->hub);
 	role_thread_stop(s->fleet_thread);
 	role_thread_stop(s->peers_thread);
-	nodes_cancel_calls(s->nodes);
 	for (size_t i = 0; i < SIDE_LISTENERS; i++)
 		http_server_free(s->side_http[i]);
 	http_server_free(s->http);

@@ -93,3 +93,13 @@ bool server_drain(struct server *server)
 	membership_leave(server);
 	return drain_all(server, until_us);
 }
+
+/* A worker answers through the main listener, so an order that is open when the listener closes gets
+ * no answer.  The roles learn of the stop first, or they would record it as a fault of a node. */
+void stopping_cancel_node_calls(struct server *s)
+{
+	transfer_threads_cancel(s->transfers);
+	follow_threads_cancel(s->follows);
+	nodes_cancel_calls(s->nodes);
+	hub_cancel_orders(s->hub);
+}

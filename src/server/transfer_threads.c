@@ -175,11 +175,17 @@ void transfers_note_waiting(struct transfer_threads *t, struct slice cid,
 	copy_relay_hint(t->relay, cid, requests, n);
 }
 
+void transfer_threads_cancel(struct transfer_threads *t)
+{
+	if (t)
+		atomic_store(&t->stopping, true);
+}
+
 void transfer_threads_stop(struct transfer_threads *t)
 {
 	if (!t)
 		return;
-	atomic_store(&t->stopping, true);
+	transfer_threads_cancel(t);
 	role_pool_stop(t->pools[LEADING]);
 	if (t->keeper)
 		keeper_resign(t->keeper);

@@ -22,6 +22,9 @@ void transfers_note_change(struct transfer_threads *t, struct slice cid);
 void transfers_note_waiting(struct transfer_threads *t, struct slice cid,
 			    const struct wanted_request *requests, size_t n);
 
+/* Cancels running and later deliveries of blocks, and does not wait.  NULL is fine. */
+void transfer_threads_cancel(struct transfer_threads *t);
+
 /* Aborts the transfers and joins the threads.  NULL is fine for both. */
 void transfer_threads_stop(struct transfer_threads *t);
 void transfer_threads_free(struct transfer_threads *t);

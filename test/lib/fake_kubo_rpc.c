@@ -77,6 +77,7 @@ struct fake_rpc {
 	struct buf last;  /* the last head that was no order of the test */
 	struct buf dials; /* addresses of swarm/connect, one a line */
 	uint64_t calls, collections, capacity;
+	uint64_t faults; /* calls that a fault was applied to */
 };
 
 /* --- pins ---------------------------------------------------------------------------- */
@@ -611,9 +612,10 @@ static void obey(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *o
 	} else if (strcmp(order, "dials") == 0) {
 		answer_text(out, &rpc->dials);
 	} else if (strcmp(order, "counts") == 0) {
-		snprintf(json, sizeof(json), "{\"calls\":%llu,\"pins\":%zu,\"collections\":%llu}\n",
+		snprintf(json, sizeof(json),
+			 "{\"calls\":%llu,\"pins\":%zu,\"collections\":%llu,\"faults\":%llu}\n",
 			 (unsigned long long)rpc->calls, rpc->n_pins,
-			 (unsigned long long)rpc->collections);
+			 (unsigned long long)rpc->collections, (unsigned long long)rpc->faults);
 		answer_json(out, json);
 	} else {
 		answer_page(out, 404, "no such order");
@@ -698,6 +700,7 @@ void fake_rpc_serve(struct fake_rpc *rpc, struct slice head, struct fake_answer 
 	} else if (!faulty(rpc, answer->target)) {
 		run_command(rpc, answer, out);
 	} else {
+		rpc->faults++;
 		answer->held = true;
 		query(answer->target, "arg", answer->cid, sizeof(answer->cid));
 		if (!misbehave(rpc, answer, out))

@@ -219,10 +219,30 @@ class Stopping(servers.Story):
 
     def test_a_stop_does_not_wait_for_a_worker_that_it_has_cut_off(self):
         kubo = self.fake()
-        p = servers.Pinfold(self.dir / "remote", http_drain_timeout="1s", worker_embedded="false").start()
-        self.addCleanup(Worker(self.dir / "worker", [p.url], p.owner_key("ops", "worker"), [kubo.url]).start().kill)
+        p = self.serve_through_worker(kubo)
         self.stop_during_an_upload(p, kubo)
         self.assertNotIn("does not answer", p.log.read_text())
+
+    def test_a_stop_does_not_wait_for_background_jobs_that_call_the_worker(self):
+        """A node check and the lookup of a followed name each have an open order when the listener closes."""
+        kubo = self.fake("--fault", "name=silent&on=diag/sys")
+        p = self.serve_through_worker(kubo, follows_timeout="10m")
+        until(lambda: kubo.order("counts").json["faults"] == 1, "the node check waits for the node")
+        kubo.fault("silent", on="name/resolve")
+        p.cli("follow", "add", "site.example")
+        until(lambda: kubo.order("counts").json["faults"] == 2, "the lookup waits for the node")
+        self.stop_during_an_upload(p, kubo)
+
+        # A lookup that waits until the worker counts as gone stores that as its result.
+        self.addCleanup(p.start().stop)
+        self.assertNotIn("does not answer", p.ask("GET", "/v1/follows/site.example").json.get("error_detail", ""))
+        self.assertNotIn("does not answer", p.log.read_text())
+
+    def serve_through_worker(self, kubo, **options):
+        home = self.dir / self._testMethodName
+        p = servers.Pinfold(home, http_drain_timeout="1s", worker_embedded="false", **options).start()
+        self.addCleanup(Worker(home / "worker", [p.url], p.owner_key("ops", "worker"), [kubo.url]).start().kill)
+        return p
 
     def stop_during_an_upload(self, p, kubo):
         until(lambda: any(q["up"] and "foreign_pins" in q for q in p.peers()), "the worker has checked the node")

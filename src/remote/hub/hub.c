@@ -328,11 +328,17 @@ bool hub_start(const struct hub_options *options, struct hub **out, struct err *
 	return true;
 }
 
+void hub_cancel_orders(struct hub *hub)
+{
+	if (hub)
+		hub->closed = true;
+}
+
 void hub_stop(struct hub *hub)
 {
 	if (!hub)
 		return;
-	hub->closed = true;
+	hub_cancel_orders(hub);
 	nats_link_stop(hub->nats);
 }
 

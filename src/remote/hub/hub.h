@@ -54,8 +54,11 @@ struct hub;
 /* Installs itself as the router of the bus. */
 bool hub_start(const struct hub_options *options, struct hub **out, struct err *err) MUST_CHECK;
 
-/* Stops receiving from NATS, and ends the waits for workers' answers.  Publishing still works until
- * hub_free().  NULL is fine for both. */
+/* Ends the waits for workers' answers, and lets no later order wait.  NULL is fine. */
+void hub_cancel_orders(struct hub *hub);
+
+/* Cancels the orders, and stops receiving from NATS.  Publishing still works until hub_free().  NULL
+ * is fine for both. */
 void hub_stop(struct hub *hub);
 void hub_free(struct hub *hub);
 

@@ -126,8 +126,10 @@ static bool step_call(struct node_call *base, struct kubo_step *step, struct err
 	mem = arena_new();
 	order = next_order(call, step);
 	answer = hub_ask_on(hub, &order, base->link, mem);
-	if (!answer && (hub->closed || base->link->nodes->cancelled))
-		return err_set(err, ERR_UNAVAILABLE, "the server is stopping");
+	if (!answer && !node_link_check(base->link, err))
+		return false;
+	if (!answer && hub->closed)
+		return err_set(err, ERR_CANCELED, "the server is stopping");
 	if (!answer)
 		return err_set(
 			err, ERR_UNAVAILABLE,

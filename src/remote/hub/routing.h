@@ -25,7 +25,7 @@ struct hub {
 	_Atomic uint64_t greeted; /* members that have announced their workers to this one */
 	_Atomic uint64_t stopping, uploading; /* members that stop; those of them with uploads */
 	atomic_bool stops, uploads;           /* the same of this one */
-	atomic_bool closed;                   /* by hub_stop(), so no answer can arrive */
+	atomic_bool closed;                   /* by hub_cancel_orders() */
 	atomic_uint self;
 	pthread_mutex_t lock; /* of `open_orders` */
 	LIST_HEAD(, open_order) open_orders;

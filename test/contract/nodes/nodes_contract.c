@@ -1,4 +1,5 @@
 /* What nodes/nodes.h promises.  The argument chooses the back end. */
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,6 +25,7 @@ struct fixture {
 	struct scripted_kubo kubo;
 	struct rig *rig;
 	struct arena *mem;
+	struct hub *hub;
 	struct nodes *nodes;
 	struct nodes *local; /* the same, or NULL for another back end */
 	uint32_t peer;
@@ -43,7 +45,8 @@ static int start(void **state)
 	rig_start_worker(f->rig, 0, 0, 1);
 	f->peer = rig_await_peer(f->rig, 0);
 	f->mem = arena_new();
-	f->nodes = hub_nodes(f->rig->servers[server].hub, f->mem);
+	f->hub = f->rig->servers[server].hub;
+	f->nodes = hub_nodes(f->hub, f->mem);
 	if (strcmp(kind, "local") == 0)
 		f->nodes = f->local = nodes_local(f->rig->workers[0].worker, f->mem);
 	f->link = nodes_link(f->nodes, f->peer, NODE_READ);
@@ -230,6 +233,56 @@ static void an_aborted_upload_is_cut_at_the_node(void **state)
 	RIG_AWAIT(f->kubo.streams == 0);
 }
 
+struct canceller {
+	struct fixture *f;
+	struct node_link *link;
+	struct nodes *nodes; /* NULL: only the link is cancelled */
+};
+
+static void *cancel_once_the_node_is_called(void *arg)
+{
+	const struct canceller *c = arg;
+
+	RIG_AWAIT(c->f->kubo.streams == 1);
+	if (c->nodes)
+		nodes_cancel_calls(c->nodes);
+	else
+		node_link_cancel(c->link);
+	return NULL;
+}
+
+/* Cancelling all calls is permanent, so this uses its own view of the nodes. */
+static void assert_cancel_ends_call(struct fixture *f, bool cancels_all, const char *text)
+{
+	struct nodes *nodes = f->local ? nodes_local(f->rig->workers[0].worker, f->mem)
+				       : hub_nodes(f->hub, f->mem);
+	CLEANUP(node_link_free) struct node_link *link = nodes_link(nodes, f->peer, NODE_READ);
+	CLEANUP(node_call_free) struct node_call *call = NULL;
+	CLEANUP(buf_free) struct buf reply = { 0 };
+	const struct kubo_request request = { .command = "dag/export?silent",
+					      .idle_us = PATIENT_US };
+	struct kubo_step step = { .last = true, .wait_us = US_PER_S, .reply = &reply };
+	struct canceller canceller = { .f = f, .link = link, .nodes = cancels_all ? nodes : NULL };
+	pthread_t thread;
+	struct err err;
+
+	RIG_AWAIT(f->kubo.streams == 0);
+	assert_true(node_call_open(link, &request, &call, &err));
+	assert_int_equal(pthread_create(&thread, NULL, cancel_once_the_node_is_called, &canceller),
+			 0);
+	while (node_call_step(call, &step, &err))
+		continue;
+	assert_int_equal(pthread_join(thread, NULL), 0);
+	assert_int_equal(err.code, ERR_CANCELED);
+	assert_string_equal(err.text, text);
+}
+
+static void a_call_that_is_cancelled_during_a_step_blames_nobody(void **state)
+{
+	assert_cancel_ends_call(*state, false, "the call was cancelled");
+	assert_cancel_ends_call(*state, true, "the server is stopping");
+}
+
 static void commands_that_control_the_node_are_refused(void **state)
 {
 	static const char *const commands[] = { "pin/rm?arg=x", "repo/gc?", "config?arg=x",
@@ -385,6 +438,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_failure_never_looks_like_an_end),
 		cmocka_unit_test(a_reader_that_pauses_stops_the_node_and_can_abort),
 		cmocka_unit_test(an_aborted_upload_is_cut_at_the_node),
+		cmocka_unit_test(a_call_that_is_cancelled_during_a_step_blames_nobody),
 		cmocka_unit_test(commands_that_control_the_node_are_refused),
 		cmocka_unit_test(a_held_node_is_not_collected),
 		cmocka_unit_test(state_and_orders_are_by_peer),
