@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Today's program continues from the documents, usage events and audit chains that history.py left in a release.
 
-usage: documents_test.py RocksDb|SimulatedScylla|Cassandra, with the prefix Third for eafb001b or Fourth for ab974c57
+usage: documents_test.py RocksDb|SimulatedScylla|Cassandra
+
+The prefix Third selects eafb001b, Fourth selects ab974c57, and Fifth selects 30357931.
 """
 
 import datetime
@@ -22,8 +24,9 @@ from identity import records, totp
 from lost_found_test import entries
 from mail_test import PASSWORD, MailServer, text_of
 from payments import Receiver, ask, await_payment, clock_at, invoice_of, noon, restart_at
-from released import FOURTH, KEYSPACE, SECOND, THIRD
+from released import FIFTH, FOURTH, KEYSPACE, SECOND, THIRD
 from servers import cid_of, until
+from upload_links_test import post
 
 OUR_CLIENT = pathlib.Path(os.environ.get("OUR_CLIENT", servers.ROOT / "build/test/lib/our_client"))
 DOCUMENT_KINDS = os.environ.get("DOCUMENT_KINDS", servers.ROOT / "build/test/compat/document_kinds")
@@ -282,13 +285,19 @@ class Fourth(Third):
         self.assertEqual((restored["tags"], restored["meta"], restored["priority"]), (["t"], {"k": "v"}, 2))
         self.assertEqual(p.ask("POST", "/v1/store/check", {}).json["wrong"], 0)
 
-    def test_queued_mail_and_open_billing_items_are_completed(self):
-        p, smtp, unpaid = self.p, MailServer(self), self.state["unpaid_on_chain"]
+    def connect_mail(self):
+        """Call it after history.connect_providers().  Returns the mail server."""
+        p, smtp = self.p, MailServer(self)
         smtp.start()
-        history.connect_providers(self, p)[0].amounts.append(unpaid["amount"])
         p.secrets["PINFOLD_MAIL_PASSWORD"] = PASSWORD
         p.command += flags({"mail_url": f"smtp://shop%40example.org@127.0.0.1:{smtp.port}"})
         p.command += flags({"billing_ca_file": smtp.certificate})
+        return smtp
+
+    def test_queued_mail_and_open_billing_items_are_completed(self):
+        p, unpaid = self.p, self.state["unpaid_on_chain"]
+        history.connect_providers(self, p)[0].amounts.append(unpaid["amount"])
+        smtp = self.connect_mail()
         self.start_at(self.state["time"] + 2 * 3600)
 
         # No webhook is reachable, so only the stored receipt can show that the notice was accepted there.
@@ -343,6 +352,113 @@ class FourthCassandra(Fourth, Cassandra):
         usage = p.ask("GET", "/v1/usage", headers={"Pinfold-Owner": "recounted"}).json
         self.assertEqual(sum(usage["pins"].values()), len(ask(p, "pin", "ls", owner="recounted")))
         self.assertEqual(p.ask("POST", "/v1/store/check", {}).json["wrong"], 0)
+
+
+class Fifth(Fourth):
+    release = FIFTH
+
+    def use_offsite(self):
+        """The directory has another path than in the recording, so the server lists its files again."""
+        self.offsite = {"offsite_url": self.release.unpack_offsite(self.p.dir.parent, self.store)}
+        self.p.command += flags(self.offsite | {"offsite_zone": "real"})
+
+    def test_sites_and_upload_links_still_apply(self):
+        port, studio = servers.free_port(), self.state["studio"]
+        self.p.command += flags({"gateway_listen": f"127.0.0.1:{port}"})
+        p = self.p.start()
+
+        def signed_record():
+            return servers.ask(port, "GET", f"/ipns/{studio['docs']}?format=ipns-record").body
+
+        # No node answers, so content that is published gives 502.
+        hosts = (history.SITE_DOMAIN, "www.other.example")
+        self.assertEqual([servers.ask(port, "GET", "/", None, {"Host": host}).status for host in hosts], [502, 404])
+        self.assertIn(cid_of("docs 2").encode(), signed_record())
+        p.cli("publish", "--name", "docs", "--rollback", "--owner", "studio")
+        until(lambda: cid_of("docs 1").encode() in signed_record(), "the stored key has signed the rollback")
+        p.cli("publish", "--name", "docs", "--export-key", p.dir / "docs.key", "--owner", "studio")
+        self.assertEqual((p.dir / "docs.key").read_bytes().hex(), studio["docs_key"])
+        [revived] = ask(p, "publish", cid_of("retired"), "--name", "retired", owner="studio")
+        self.assertEqual(revived["name"], studio["retired"])
+
+        self.assertIn("used up", post(p, studio["used_link"], a=b"1").json["detail"])
+        self.assertEqual(post(p, studio["open_link"], a=b"1").status, 503)
+
+    def test_a_cancelled_month_and_undelivered_mail_are_completed(self):
+        p = self.p
+        history.connect_providers(self, p)
+        smtp = self.connect_mail()
+        self.start_at(self.state["time"] + 2 * 3600)
+        [cancelled] = until(lambda: history.attention(p, "months_cancelled"), "the cancelled month is reported")
+        self.assertEqual(cancelled["id"], "bob")
+        void = self.recorded("bob", "/v1/invoices")["invoices"][0]
+        [again] = ask(p, "invoice", "issue", "--period", "2026-09", owner="bob")
+        self.assertEqual((again["net"], again["replaces"]), (void["net"], str(void["serial"])))
+
+        # The invoice was issued while the account had no address.
+        unsent = self.recorded("alice", "/v1/invoices")["invoices"][-1]
+        ask(p, "account", "set", "--email", "alice@example.org", owner="alice")
+        self.assertEqual(smtp.await_one(f"Invoice {unsent['serial']} ")["X-RcptTo"], "alice@example.org")
+
+    def test_a_new_node_gets_content_from_the_offsite_copy_and_an_upload_link(self):
+        studio, key = self.state["studio"], self.state["keys"]["studio"]
+        kubos = servers.Kubos(self.p.dir.parent, 1)
+        self.addCleanup(kubos.stop)
+        [node] = kubos.nodes
+        node.ipfs("pin", "add", f"--name=pinfold/{history.OTHER_STORE}", node.put_block(b"acknowledged"))
+        node.ipfs("pin", "add", f"--name=pinfold/{'f' * 26}", node.put_block(b"not acknowledged"))
+        self.use_offsite()
+        p = self.p.start()
+        self.addCleanup(history.start_worker(p, "new", p.owner_key("ops", "worker"), node).kill)
+        until(lambda: p.ask("GET", f"/v1/peers/{node.id}").json.get("up"), "the new node is up")
+        shared = json.dumps(until(lambda: history.attention(p, "nodes_shared"), "the other store is reported"))
+        self.assertEqual((history.OTHER_STORE in shared, "f" * 26 in shared), (False, True))
+
+        p.cli("peer", "set", node.id, "--zone", "real")
+        p.cli("peer", "rm", "real", "--lost")
+        ask(p, "pin", "restore", "archived", owner="studio")
+        for name, mode in (("docs 2", "recursive"), ("root only", "direct"), ("archived", "recursive")):
+            until(lambda name=name, mode=mode: node.pinned(cid_of(name), mode), f"'{name}' is back")
+
+        uploaded = post(p, studio["open_link"], a=b"last use").json
+        self.assertEqual(p.ask("GET", f"/v1/pins/{uploaded['id']}", key=key).json["tags"], ["inbox"])
+        self.assertIn("used up", post(p, studio["open_link"], a=b"1").json["detail"])
+        opted_out = f"/v1/pins/{p.pin(cid_of('docs 1'), self.acme)}"
+        until(lambda: p.ask("GET", opted_out, key=self.acme).json["offsite"] == "left_out", "the opt-out applies")
+
+        p.cli("owner", "set", "recounted", "--offsite", "off")  # no node that has its content is up
+        p.cli("offsite", "sync")
+        p.stop()
+        self.assertNotIn("offsite_order", self.stored_kinds())
+
+
+class FifthRocksDb(Fifth, RocksDb):
+    def test_the_offsite_copy_is_intact_and_its_backup_is_restored(self):
+        self.use_offsite()
+        p = self.release.server(self.p.dir.parent / "restored", self.store)
+        self.addCleanup(p.kill)
+        place = ("--data", str(p.dir), *flags(self.offsite))
+        offline = {"key": False, "PINFOLD_SERVER": None, **history.BACKUP_KEY}
+        self.assertIn("7 CIDs intact, 0 damaged", p.cli("offsite", "check", *place, **offline).stdout)
+        p.cli("store", "restore", "--from-offsite", *place, **offline)
+        self.assertEqual(ask(p.start(), "follow", "ls", owner="studio")[0]["name"], self.state["studio"]["docs"])
+
+
+class FifthKeyspace(Fifth):
+    kinds_of_this_store = {"recount", "failing_jobs"}
+
+    def test_the_failing_job_of_a_crashed_process_is_reported(self):
+        p = self.p.start()
+        failing = until(lambda: history.attention(p, "jobs_failing"), "the job is reported")
+        self.assertIn("auth server", json.dumps(failing))
+
+
+class FifthSimulatedScylla(FifthKeyspace, SimulatedScylla):
+    pass
+
+
+class FifthCassandra(FifthKeyspace, FourthCassandra):
+    pass
 
 
 if __name__ == "__main__":

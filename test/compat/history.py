@@ -2,6 +2,8 @@
 
 import datetime
 import json
+import shutil
+import subprocess
 import time
 
 import payments
@@ -10,9 +12,13 @@ import servers
 from distributed import Worker, flags
 from identity import Issuer, totp
 from lost_found_test import FOUND, entries, plant
+from origins_test import Gateway, singly
 from payments import ask, await_payment, issue, noon, restart_at
 from scrub_test import corrupt
 from servers import cid_of, until
+from sites import Dns
+from upload_inputs_test import Block
+from upload_links_test import post
 
 SECOND_KINDS = set(
     """audit audit_key billing_account billing_events closed_month cluster_fill evm_transfer grant member metering
@@ -27,16 +33,23 @@ FOURTH_KINDS = THIRD_KINDS | set(
     """followed_name gateway_default leftovers mail node_checks receipt traffic traffic_cap unbilled_usage
     unmatched_transfer webhook_index""".split()
 )
-KINDS = {"430903fe": SECOND_KINDS, "eafb001b": THIRD_KINDS, "ab974c57": FOURTH_KINDS}
+FIFTH_KINDS = FOURTH_KINDS | set(
+    """cancelled_month offsite offsite_opt_out offsite_order offsite_status origin_status other_store site_key
+    undelivered_mail upload_link""".split()
+)
+KINDS = {"430903fe": SECOND_KINDS, "eafb001b": THIRD_KINDS, "ab974c57": FOURTH_KINDS, "30357931": FIFTH_KINDS}
 START = noon("2026-09-28")
 OWNERS = ("admin", "alice", "bob", "acme", "debtor", "card", "chain-a", "chain-b", "erased", "imported")
-OWNERS += ("left", "media", "shop", FOUND)
+OWNERS += ("left", "media", "shop", "studio", FOUND)
 STRANGER, TOKEN, SHOP, PAYER = (f"0x{digit * 40}" for digit in "6789")
 TRANSFER_TOPIC = "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
 # The store holds the URL of its webhook, so the receiver cannot take a free port.
 RECEIVER_HOST = "127.43.9.3"
 RECEIVER_PORTS = {"rocksdb": 31039, "cql": 31040}
 REMOTE_PEER = servers.peer_id("remote")
+OTHER_STORE = "0123456789abcdef0123456789"
+SITE_DOMAIN = "www.studio.example"
+BACKUP_KEY = {"PINFOLD_OFFSITE_BACKUP_KEY": "sesame"}
 DAILY_USAGE = "/v1/usage/daily?from=2026-09-27&to=2026-10-31"
 OPTIONS = {
     "audit_level": "changes",
@@ -114,8 +127,9 @@ def connect_providers(test, p):
     return chain, stripe
 
 
-def start_worker(p, name, key, kubo):
-    return Worker(p.dir.parent / name, [p.url], key, [kubo.url], env=payments.clock_at(released.now(p))).start()
+def start_worker(p, name, key, kubo, **options):
+    clock = payments.clock_at(released.now(p))
+    return Worker(p.dir.parent / name, [p.url], key, [kubo.url], env=clock, **options).start()
 
 
 def key_subject(key):
@@ -141,11 +155,12 @@ class History:
         self.move_database = move_database  # sets the database's clock
         self.p, self.state = p, {"options": OPTIONS | {"billing_embedded": "false"}, "totp": []}
         self.chain, self.stripe = connect_providers(test, p)
+        self.dns = Dns(test.addCleanup)
         self.receiver = payments.Receiver(test, (RECEIVER_HOST, RECEIVER_PORTS[store]))
         self.gateway, self.proxy = servers.free_port(), servers.free_port()
         ports = {"gateway_listen": f"127.0.0.1:{self.gateway}", "ipfs_cluster_proxy_listen": f"127.0.0.1:{self.proxy}"}
         unreachable_mail = {"mail_url": f"smtp://127.0.0.1:{servers.free_port()}"}
-        p.command += flags(OPTIONS | ports | unreachable_mail | {"origins_allow": f"{RECEIVER_HOST}/32"})
+        p.command += flags(OPTIONS | ports | unreachable_mail | {"origins_allow": "127.0.0.0/8"})
 
     def post(self, path, body=None, key=None):
         reply = self.p.ask("POST", path, body, key)
@@ -176,6 +191,8 @@ class History:
         p.command += flags({"webhooks_retry": "200ms"})  # until the mail server counts as failing
         restart_at(p, START)
         self.state["keys"] = fill(p, imported=1) | {"acme": p.owner_key("acme")}
+        if store_options:  # this comes early, because a new count applies only after a delay
+            self.offline("schema", "stripes", "studio", "--pins", "5e7")
         self.resume_after_restore()
         self.set_prices()
         self.enrol_totp()
@@ -195,6 +212,7 @@ class History:
         self.await_notices()
         self.pay_through_providers()
         self.correct_stripe_invoice()
+        self.reissue_invoice()
         self.use_real_node()
         self.use_pin_settings()
         self.send_webhooks()
@@ -202,8 +220,10 @@ class History:
         p.cli("policy", "set", "-", "--owner", "acme", stdin=json.dumps(POLICY))
         until(lambda: "expired_before" in p.ask("GET", "/v1/audit/verify").json, "audit retention has run", every=1)
         p.cli("seller", "set", "--tax-rate", "19")
+        self.postpone_follows()
         self.sign_in()
         if store_options:
+            self.crash_with_failing_job()
             self.interrupt_recount()
         self.state["time"] = int(released.now(p)) + 20  # by then all nodes count as down
         return self.state
@@ -307,16 +327,24 @@ class History:
         ask(p, "account", "set", "--hold", "false", owner="shop")  # it wakes the invoices
         until(lambda: "refund" in [event["state"] for event in invoice()["history"]], "the refund is booked")
 
+    def reissue_invoice(self):
+        """The new invoice names the one that it replaces.  September stays cancelled for bob."""
+        [october] = [row for row in ask(self.p, "invoice", "ls", owner="imported") if row["period"] == "2026-10"]
+        ask(self.p, "invoice", "void", october["number"], owner="imported")
+        ask(self.p, "invoice", "issue", "--period", "2026-10", owner="imported")
+
     def use_real_node(self):
-        """What a fake node cannot give: downloads, IPNS records, damage and the results of node checks."""
+        """What a fake node cannot give: transfers, IPNS records, damage and the results of node checks."""
         p, kubos = self.p, servers.Kubos(self.p.dir.parent, 1, gateways=True)
         [node] = kubos.nodes
         node.ipfs("config", "Routing.Type", "dhtserver")
         node.configure("Swarm.AddrFilters", ["/ip4/0.0.0.0/ipcidr/0"])  # the fakes' addresses lead nowhere
+        node.configure("DNS.Resolvers", {".": self.dns.url})
         node.restart()
-        worker = start_worker(p, "real", p.owner_key("ops", "worker"), node)
+        worker = start_worker(p, "real", p.owner_key("ops", "worker"), node, worker_stall_timeout="2s")
         until(lambda: p.ask("GET", f"/v1/peers/{node.id}").json.get("up"), "the real node is up")
         p.cli("peer", "set", node.id, "--name", "real", "--zone", "real")
+        self.run_studio(node)
         p.cli("owner", "set", "media", "--zone", "real", "--replicas", "1")
         self.state["keys"]["media"] = p.owner_key("media")
         self.state["media"] = {}
@@ -329,6 +357,90 @@ class History:
         self.leave_stray(node)
         worker.stop()
         kubos.stop()
+
+    def run_studio(self, node):
+        """The owner studio uses what release 0.5.0 added."""
+        p = self.p
+        p.cli("owner", "set", "studio", "--zone", "real", "--replicas", "1", "--max-bytes", "1MB")
+        self.state["keys"]["studio"] = p.owner_key("studio")
+        self.state["studio"] = {}
+        self.use_upload_links()
+        self.publish_sites(node)
+        self.write_offsite(node)
+        self.leave_unfinished(node)
+        node.ipfs("pin", "add", f"--name=pinfold/{OTHER_STORE}", node.put_block(b"of another store"))
+        p.cli("peer", "verify", node.id, "--acknowledge", OTHER_STORE, "--wait")
+
+    def use_upload_links(self):
+        """Each link has had a failed upload and a good one.  One link has a use left."""
+        for name, uses in (("used_link", 1), ("open_link", 2)):
+            limits = {"uses": uses, "max_size": 10, "ttl": "1d", "pin": {"tags": ["inbox"]}}
+            link = self.post("/v1/upload-links", limits, self.state["keys"]["studio"])["path"]
+            self.state["studio"][name] = link
+            statuses = [post(self.p, link, a=data).status for data in (bytes(11), name.encode())]
+            assert statuses == [413, 201], statuses
+
+    def publish_sites(self, node):
+        """One site has two versions and a verified domain.  Another was removed, which leaves its key."""
+        p, studio = self.p, self.state["studio"]
+        for name, content in (("docs", b"docs 1"), ("docs", b"docs 2"), ("retired", b"retired")):
+            [site] = ask(p, "publish", node.put_block(content), "--name", name, owner="studio")
+            studio[name] = site["name"]
+        p.cli("follow", "rm", "retired", "--owner", "studio")
+        self.dns.links[SITE_DOMAIN] = f"/ipns/{studio['docs']}"
+        p.cli("publish", "--name", "docs", "--domain", SITE_DOMAIN, "--owner", "studio")
+        host = {"Host": SITE_DOMAIN}
+        until(lambda: servers.ask(self.gateway, "GET", "/", None, host).body == b"docs 2", "the domain is served")
+        exported = p.dir.parent / "docs.key"
+        p.cli("publish", "--name", "docs", "--export-key", exported, "--owner", "studio")
+        studio["docs_key"] = exported.read_bytes().hex()
+
+    def write_offsite(self, node):
+        """The off-site copy gets the content of studio, including a removed pin, and one order is left undone.
+
+        It is on only during this step, because it would repair the damage that later steps cause."""
+        p, key, folder = self.p, self.state["keys"]["studio"], self.p.dir.parent / "offsite"
+        for owner in {row["owner"] for row in p.ask("GET", "/v1/owners").json["owners"]} - {"studio"}:
+            p.cli("owner", "set", owner, "--offsite", "off")
+        for name, mode in (("root only", "direct"), ("archived", "recursive")):
+            node.put_block(name.encode())
+            self.state["studio"][name] = self.pin(name, key, name=name, mode=mode)
+        folder.mkdir()
+        command, env = p.command, p.up_env
+        p.stop()
+        p.command = command + flags({"offsite_url": f"file://{folder}", "offsite_zone": "real"})
+        p.up_env = env | BACKUP_KEY
+        p.start().cli("offsite", "sync")
+        p.unpin(self.state["studio"]["archived"], key)
+        p.cli("offsite", "sync")
+
+        unmounted = folder.rename(folder.with_name("unmounted"))
+        assert p.ask("POST", "/v1/offsite/sync", {"cids": [cid_of("docs 1")]}).status == 202
+        until(lambda: p.ask("GET", "/v1/offsite").json.get("error"), "the off-site copy fails")
+        p.stop()
+        unmounted.rename(folder)
+        for backup in sorted(folder.glob("*/store/*"))[:-1]:  # one is enough, and each has 400 kB
+            shutil.rmtree(backup)
+        p.command, p.up_env = command, env
+        p.start()
+        until(lambda: p.ask("GET", f"/v1/peers/{node.id}").json.get("up"), "the real node is up")
+
+    def leave_unfinished(self, node):
+        """One fetch lacks a block that its gateway does not have either, and another stops at the owner's quota."""
+        p, key = self.p, self.state["keys"]["studio"]
+        leaves = [Block(size=2**20) for _ in range(8)]
+        large = Block(*leaves)
+        origins = [Gateway(singly(large, *leaves)).url]
+        incomplete = p.pin(node.put_node(cid_of("nowhere")), key, name="incomplete", origin_urls=origins)
+        too_large = p.pin(large.text, key, name="too large", origin_urls=origins)
+        self.state["studio"] |= {"incomplete": incomplete, "too large": too_large}
+
+        def shown(pin):
+            return p.ask("GET", f"/v1/pins/{pin}", key=key).json
+
+        until(lambda: "404" in json.dumps(shown(incomplete).get("origin_status")), "the gateway's reply is stored")
+        until(lambda: shown(incomplete).get("unfinished", {}).get("blocks"), "the blocks that arrived are reported")
+        until(lambda: shown(too_large).get("unfinished", {}).get("limit") == "quota", "the quota stops the fetch")
 
     def pin_block(self, node, name, **fields):
         """A pin of the owner media, whose content is its name."""
@@ -405,6 +517,20 @@ class History:
         self.p.cli("account", "set", "--email", "new@example.org", PINFOLD_KEY=key)
         self.state["media"]["admin_key"] = key
 
+    def crash_with_failing_job(self):
+        """An auth server cannot read its secrets again, stores that, and is killed."""
+        p, home = self.p, self.p.dir.parent / "auth"
+        options = released.secrets_option(home, self.state) | {"auth_secrets_refresh": "1s"}
+        options |= self.store_options | {"data": home, "listen": f"127.0.0.1:{servers.free_port()}"}
+        with open(home / "log", "wb") as log:
+            auth = subprocess.Popen([servers.PROGRAM, "auth", *flags(options)], env=p.up_env, stdout=log, stderr=log)
+        servers.at_exit(auth.kill)
+        until(lambda: "serving" in (home / "log").read_text(), "the auth server has read its secrets")
+        (home / "secrets.json").unlink()
+        until(lambda: "auth server" in json.dumps(attention(p, "jobs_failing")), "its failing job is listed")
+        auth.kill()
+        auth.wait()
+
     def interrupt_recount(self):
         """Leaves a claim with its journal, totals that were set aside, and a mark that asks for the next recount."""
 
@@ -449,6 +575,13 @@ class History:
         until(lambda: self.p.ask("GET", f"/v1/peers/{REMOTE_PEER}").json.get("up"), "the remote node is up")
         worker.stop()
 
+    def postpone_follows(self):
+        """Each failed check doubles the pause before the next one, which would change the recorded replies."""
+        for owner in ("acme", "media", "studio"):
+            [follow] = ask(self.p, "follow", "ls", owner=owner)
+            for _ in range(7):
+                self.p.cli("follow", "check", follow["name"], "--wait", "--owner", owner, code=1)
+
     def sign_in(self):
         """This comes last, because a nonce and a sign-in link last only minutes."""
         key = self.state["keys"]["acme"]
@@ -489,7 +622,10 @@ def calls(p, state):
         if owner == "media":
             paths += ["/v1/removed", "/v1/gateway", "/v1/usage/traffic?from=2026-11-01&to=2026-11-01", "/v1/follows"]
             paths += ["/v1/usage", "/v1/keys", *(f"/v1/pins/{pin['id']}" for pin in ask(p, "pin", "ls", owner=owner))]
-        if owner in ("media", "imported", FOUND):
+        if owner == "studio":
+            paths += ["/v1/removed", "/v1/follows", "/v1/follows/docs", "/v1/usage"]
+            paths += [f"/v1/pins/{pin['id']}" for pin in ask(p, "pin", "ls", owner=owner)]
+        if owner in ("media", "imported", "studio", FOUND):
             paths += ["/v1/pins"]
         found += [(p.key, headers, path) for path in paths]
     return found

@@ -80,6 +80,8 @@ def serve(release, directory, name, move_database=lambda moment: None, **store):
         cleanups = unittest.TestCase()
         state = history.History(cleanups, p, kubos, name, move_database).write(fill, store)
         cleanups.doCleanups()
+        with tarfile.open(release.dir / f"{name}-offsite.tar.gz", "w:gz") as archive:
+            archive.add(directory / name / "offsite", "offsite")
     else:
         state = {"keys": fill(p.start())}
     p.stop()

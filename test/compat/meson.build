@@ -18,6 +18,12 @@ foreach name, t : {
                       ['contract', 'cql', 'once']],
   'ab974c57_scylla_all': ['FourthSimulatedScylla', ['contract', 'cql', 'once', 'full']],
   'ab974c57_cassandra': ['FourthCassandra', ['system', 'once', 'full']],
+  # Likewise, and on RocksDB too, where the store of ab974c57 already gets the other cases.
+  '30357931_rocksdb': [['FifthRocksDb', '-k', 'audit_chains', '-k', 'sites', '-k', 'cancelled'], ['system', 'once']],
+  '30357931_rocksdb_all': ['FifthRocksDb', ['system', 'once', 'more']],
+  '30357931_scylla': [['FifthSimulatedScylla', '-k', 'audit_chains'], ['contract', 'cql', 'once']],
+  '30357931_scylla_all': ['FifthSimulatedScylla', ['contract', 'cql', 'once', 'full']],
+  '30357931_cassandra': ['FifthCassandra', ['system', 'once', 'full']],
 }
   test('compat/documents_' + name, test_python, args: [files('documents_test.py'), t[0]],
     depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,

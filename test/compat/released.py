@@ -79,6 +79,12 @@ class Release:
             archive.extractall(p.dir)
         return p
 
+    def unpack_offsite(self, directory, store):
+        """A copy of the off-site copy that belongs to the store.  Returns its URL."""
+        with tarfile.open(self.dir / f"{store}-offsite.tar.gz") as archive:
+            archive.extractall(directory)
+        return f"file://{directory}/offsite"
+
     def assert_same_replies(self, test, p, store, restored=False):
         """A restore ends all sessions."""
         calls, ended = self.recorded(store), self.state(store).get("sessions", []) if restored else []
@@ -119,4 +125,5 @@ FIRST = Release("3bd99b8")
 SECOND = Release("430903fe")
 THIRD = Release("eafb001b")
 FOURTH = Release("ab974c57")
-ALL = [FIRST, SECOND, THIRD, FOURTH]
+FIFTH = Release("30357931")
+ALL = [FIRST, SECOND, THIRD, FOURTH, FIFTH]

@@ -36,9 +36,9 @@ def link(cid):
 class Block:
     """Random raw data, or a DAG-CBOR list of links to `children`."""
 
-    def __init__(self, *children):
+    def __init__(self, *children, size=40):
         self.data = (
-            bytes([0x80 + len(children)]) + b"".join(link(c.cid) for c in children) if children else os.urandom(40)
+            bytes([0x80 + len(children)]) + b"".join(link(c.cid) for c in children) if children else os.urandom(size)
         )
         self.cid = bytes([1, 0x71 if children else 0x55, 0x12, 0x20]) + hashlib.sha256(self.data).digest()
         self.text = "b" + base64.b32encode(self.cid).decode().lower().rstrip("=")
