@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A server of an earlier release and one of this share a keyspace on Cassandra while clients write through both.
 
-usage: rolling_test.py Rolling|FromSchema6
+usage: rolling_test.py Rolling|FromSchema7|FromSchema6
 """
 
 import servers
@@ -81,6 +81,12 @@ class Upgrade(Faults):
         self.await_members(2)
         self.work(40)
 
+    def roll_back(self, old, previous):
+        say("rolling one server and its worker back")
+        self.replace(old, previous)
+        self.replace(self.workers[0], previous)
+        self.await_members(2)
+
     def end_and_check(self, member):
         self.work(100)
         self.end()
@@ -88,10 +94,23 @@ class Upgrade(Faults):
 
 
 class Rolling(Upgrade):
-    """The previous release can use today's schema, so the upgrade can be rolled back until `--finish`."""
+    """The previous release has today's schema, so there is no schema step, and the upgrade can be rolled back."""
 
     def test_nothing_is_lost(self):
         previous = servers.released_program()
+        old = self.start_old_server(previous)
+        self.assertNotIn("--finish", self.schema(old, "status").stderr)
+        self.add_new_server(old)
+        self.upgrade_under_load(old, previous)
+        self.roll_back(old, previous)
+        self.end_and_check(old)
+
+
+class FromSchema7(Upgrade):
+    """Release 0.4.0 can use today's schema, so the upgrade can be rolled back until `--finish`."""
+
+    def test_nothing_is_lost(self):
+        previous = servers.released_program("ab974c57")
         old = self.start_old_server(previous)
         self.assertIn("schema upgrade", self.schema(old, "status", code=1).stdout)
         self.schema(old, "upgrade")
@@ -99,11 +118,7 @@ class Rolling(Upgrade):
         self.add_new_server(old)
         self.assertIn("previous release", self.schema(old, "upgrade", "--finish", code=1).stderr)
         self.upgrade_under_load(old, previous)
-
-        say("rolling one server and its worker back")
-        self.replace(old, previous)
-        self.replace(self.workers[0], previous)
-        self.await_members(2)
+        self.roll_back(old, previous)
         self.end_and_check(old)
 
 

@@ -105,8 +105,8 @@ class RemoteRemovals(Removals):
 
 
 class OldWorker(OnKubo):
-    def test_copies_move_to_and_from_the_previous_release(self):
-        self.move_copies(servers.released_program())
+    def test_copies_move_to_and_from_release_0_4_0(self):
+        self.move_copies(servers.released_program("ab974c57"))
 
     def test_copies_move_to_and_from_release_0_3_0(self):
         """Its worker confirms a copy without reading it."""

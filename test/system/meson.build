@@ -273,7 +273,7 @@ foreach name, t : {
   'download_faults': ['download_test.py', ['Faults'], ['once', 'full']],
   'download_old_worker': ['download_test.py', ['OldWorker'], ['once', 'full']],
   'verified_download': ['verified_download_test.py', ['Damage', 'GatewayDamage', 'Trees', 'Sessions'], ['once', 'more']],
-  'verified_download_remote': ['verified_download_test.py', ['RemoteDamage', 'PreviousRelease'], ['once', 'full']],
+  'verified_download_remote': ['verified_download_test.py', ['RemoteDamage', 'EarlierReleases'], ['once', 'full']],
   'partial_reads': ['partial_reads_test.py', ['Damaged', 'Reported'], ['once', 'more']],
   'partial_reads_remote': ['partial_reads_test.py', ['RemoteDamaged', 'RemoteReported'], ['once', 'full']],
   'partial_reads_old_worker': ['partial_reads_test.py', ['OldDamaged', 'OldUnfinished'], ['once', 'full']],

@@ -232,7 +232,7 @@ class Transfers(Breaking):
 
 class OldServer(Breaking):
     def setUp(self):
-        with mock.patch.object(servers, "PROGRAM", servers.released_program()):
+        with mock.patch.object(servers, "PROGRAM", servers.released_program("ab974c57")):
             self.serve()
 
     def test_everything_is_sent(self):

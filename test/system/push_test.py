@@ -116,7 +116,7 @@ class RemoteFaults(Faults):
 
 
 class OldWorkerFaults(Faults):
-    worker_program = staticmethod(servers.released_program)
+    worker_program = staticmethod(lambda: servers.released_program("ab974c57"))
 
 
 class FullNode(ThreeNodes):
@@ -148,7 +148,7 @@ class RemoteFullNode(FullNode):
 
 
 class OldWorkerFullNode(FullNode):
-    worker_program = staticmethod(servers.released_program)
+    worker_program = staticmethod(lambda: servers.released_program("ab974c57"))
 
 
 class ReadBack(Uploading):

@@ -502,7 +502,7 @@ class Sessions(Downloads):
         self.assertEqual([ask().status for ask in (by_key, by_first, by_third)], [401, 401, 200])
 
 
-class PreviousRelease(OnKubo):
+class EarlierReleases(OnKubo):
     count = 1
 
     def setUp(self):
@@ -532,11 +532,11 @@ class PreviousRelease(OnKubo):
         self.addCleanup(worker.start().stop)
         self.assert_downloads(p)
 
-    def test_its_server(self):
-        self.download_from_server(servers.released_program())
+    def test_a_server_of_release_0_4_0(self):
+        self.download_from_server(servers.released_program("ab974c57"))
 
-    def test_its_worker(self):
-        self.download_through_worker(servers.released_program())
+    def test_a_worker_of_release_0_4_0(self):
+        self.download_through_worker(servers.released_program("ab974c57"))
 
     def test_a_server_of_release_0_3_0(self):
         """It does not verify downloads, and `pinfold get` makes one request for each file there."""
