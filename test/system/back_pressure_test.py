@@ -75,13 +75,13 @@ class BackPressure(servers.Story):
             self.begin(ask, "POST", link, key="", raw=b"hello"),
         ]
         self.assertEqual([call.done() for call in calls + waiting_for_content], [False] * 9)
-        self.assertIn("\npinfold_http_delayed_total 9\n", ask("GET", "/metrics").body.decode())
 
         self.assertEqual(self.post(self.other).result().status, 202)
         self.assertEqual(ask("GET", f"/v1/pins/{ids[0]}", key=self.busy).status, 200)
         self.assertEqual(ask("GET", "/readyz").status, 200)
         self.assertEqual(ask("DELETE", f"/v1/pins/{ids[4]}", headers={"Pinfold-Owner": "busy"}).status, 202)
         self.assertEqual(self.catch_up(*calls), [202, 202, 200, 202, 202, 200, 200])
+        self.assertIn("\npinfold_http_delayed_total 9\n", ask("GET", "/metrics").body.decode())
         self.c.until(lambda: all(call.done() for call in waiting_for_content), "the other calls are answered")
 
     def test_a_call_waits_for_five_seconds_at_most_and_holds_no_thread(self):
