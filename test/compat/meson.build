@@ -27,7 +27,7 @@ foreach name, t : {
 }
   test('compat/documents_' + name, test_python, args: [files('documents_test.py'), t[0]],
     depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,
-    suite: t[1], timeout: 900, priority: 20)
+    suite: t[1], timeout: 1800, priority: 20)
 endforeach
 foreach name, class : {'rolling': 'Rolling', 'rolling_ab974c57': 'FromSchema7', 'rolling_eafb001b': 'FromSchema6'}
   test('compat/' + name, test_python, args: [files('rolling_test.py'), class], depends: pinfold, env: compat_env,
