@@ -105,7 +105,9 @@ struct write_group *write_merger_add(struct write_merger *merger, struct slice k
 		partition->waiting->partition = partition;
 	}
 	part->waits_in = partition->waiting;
-	if (!partition->flying)
+	waiting = partition->waiting;
+	/* The next part is probably as large as this one. */
+	if (!partition->flying || !fits(merger, part, waiting->statements, waiting->bytes))
 		to_send = send_waiting(partition);
 	pthread_mutex_unlock(&merger->lock);
 	return to_send;

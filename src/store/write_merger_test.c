@@ -56,6 +56,21 @@ static void a_stuck_request_holds_up_one_group_until_it_is_hurried(void **state 
 	write_merger_free(merger);
 }
 
+static void a_full_group_goes_at_once(void **state UNUSED)
+{
+	struct write_merger *merger = write_merger_new(8, 1000);
+	struct write_part parts[4] = { [0 ... 3] = { .statements = 1, .bytes = 300 } };
+	struct write_group *first = write_merger_add(merger, A, &parts[0]), *full;
+
+	assert_null(write_merger_add(merger, A, &parts[1]));
+	assert_null(write_merger_add(merger, A, &parts[2]));
+	full = write_merger_add(merger, A, &parts[3]);
+	assert_int_equal(full->n_parts, 3);
+	assert_null(land(merger, first));
+	assert_null(land(merger, full));
+	write_merger_free(merger);
+}
+
 struct traffic {
 	struct write_group *flying[100];
 	size_t n_flying, n_sent;
@@ -120,6 +135,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(writers_wait_only_for_a_request_to_their_own_partition),
 		cmocka_unit_test(a_stuck_request_holds_up_one_group_until_it_is_hurried),
+		cmocka_unit_test(a_full_group_goes_at_once),
 		cmocka_unit_test(each_part_is_sent_once_within_the_limits),
 	};
 

@@ -6,6 +6,10 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 
+/* Writes that replace each other never fill a batch.  Without this limit their callers would wait for most of a
+ * round trip, which at 20 ms costs a tenth of the rate. */
+#define OVERWRITERS_MAX 4
+
 struct group_call { /* of one group */
 	struct cql_call call;
 	struct cql *db;
@@ -134,7 +138,7 @@ void merged_writes_start(struct merged_writes *w)
 	for (struct merged_part *p = w->parts; p < w->parts + w->n; p++) {
 		p->writes = w;
 		p->part = (struct write_part){ 0 };
-		/* Writes that replace each other take no more room than one of them. */
+		p->part.statements = p->rows ? BATCH_MAX / OVERWRITERS_MAX : 0;
 		for (size_t i = 0; !p->rows && i < p->n_items; i++) {
 			p->part.statements++;
 			p->part.bytes += p->items[i].values.len;
