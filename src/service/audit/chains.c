@@ -42,7 +42,6 @@ struct chains *chains_new(struct store *store, struct clock *clock, struct rand 
 	struct chains *chains = xcalloc(1, sizeof(*chains));
 
 	*chains = (struct chains){ store, clock, rand, secrets };
-	chains->records = rand_u64(rand) % AUDIT_SHARDS * AUDIT_SHARD_RECORDS;
 	pthread_mutex_init(&chains->lock, NULL);
 	return chains;
 }
@@ -84,6 +83,8 @@ static struct chain *take_chain(struct chains *chains)
 	uint8_t shard;
 
 	pthread_mutex_lock(&chains->lock);
+	if (chains->records == 0)
+		chains->records = rand_below(chains->rand, AUDIT_SHARDS) * AUDIT_SHARD_RECORDS;
 	shard = (uint8_t)(chains->records++ / AUDIT_SHARD_RECORDS % AUDIT_SHARDS);
 	chain = chains->idle[shard];
 	if (chain)

@@ -381,7 +381,7 @@ static bool may_date(struct store_scylla *s, uint64_t version)
 
 	if (s->database_ahead_us == 0 && mono >= s->database_ask_at) {
 		s->database_ask_at = mono + US_PER_MIN;
-		if (store_scylla_clock(&s->backend, &wall, &unknown))
+		if (raw_time(s->db, &wall, &unknown))
 			s->database_ahead_us = wall - mono;
 	}
 	return s->database_ahead_us != 0 &&
