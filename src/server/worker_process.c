@@ -169,15 +169,26 @@ static void stop_receiver(void *process)
 
 static bool start_threads(struct worker_process *p, struct err *err)
 {
-	const struct role_thread_options receiver = { "receiver", p, step_receiver, stop_receiver,
-						      .clock = &p->clock },
-					 sender = { "sender", p->agent, agent_send,
-						    agent_knock_sender, .clock = &p->clock },
-					 worker = {
-						 "worker",           p,
-						 step_worker,        knock_worker,
-						 .clock = &p->clock, .jobs = worker_jobs(p->worker)
-					 };
+	/* This process has no handlers to yield to. */
+	const struct role_thread_options receiver = { .name = "receiver",
+						      .role = p,
+						      .step = step_receiver,
+						      .knock = stop_receiver,
+						      .clock = &p->clock,
+						      .is_urgent = true };
+	const struct role_thread_options sender = { .name = "sender",
+						    .role = p->agent,
+						    .step = agent_send,
+						    .knock = agent_knock_sender,
+						    .clock = &p->clock,
+						    .is_urgent = true };
+	const struct role_thread_options worker = { .name = "worker",
+						    .role = p,
+						    .step = step_worker,
+						    .knock = knock_worker,
+						    .clock = &p->clock,
+						    .jobs = worker_jobs(p->worker),
+						    .is_urgent = true };
 
 	metrics_set(p->metrics, METRIC_WORKER_CONNECTED, 0, 0, 1);
 	worker_metrics_watch(p->listener, (struct worker_parts){ p->worker, p->bus, p->agent });
