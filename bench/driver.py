@@ -31,7 +31,7 @@ def note(text):
     print(text, file=sys.stderr, flush=True)
 
 
-def free_port():
+def free_port() -> int:
     with socket.socket() as s:
         s.bind(("127.0.0.1", 0))
         return s.getsockname()[1]
@@ -192,7 +192,7 @@ def child(*args):
         stop(p)
 
 
-def fake_kubo(*args):
+def fake_kubo(*args: str) -> contextlib.AbstractContextManager[str]:
     """A node at which everything succeeds at once: its URL."""
     return child(BUILD / "test/lib/fake_kubo_server", *args)
 

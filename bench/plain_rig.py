@@ -90,7 +90,7 @@ class Database:
         tool, env = ROOT / "tools/cassandra", os.environ | {"_JAVA_OPTIONS": JVM}
         if "CASSANDRA_NODES_DIR" not in env:
             env["CASSANDRA_NODES_DIR"] = str(home / "cassandra")
-            stack.callback(subprocess.run, [tool, "wipe"], env=env)
+            stack.callback(lambda: subprocess.run([tool, "wipe"], env=env, check=False))
         node = json.loads(subprocess.check_output([tool, "start", "1"], env=env))
         self.host, self.pid, self.port, self.control = node["host"], node["pid"], free_port(), free_port()
         self.threads: dict[str, float] = {}
