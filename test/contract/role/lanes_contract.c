@@ -95,6 +95,10 @@ static void lanes_do_not_promise_the_same_room_twice(void **state UNUSED)
 		ids[i] = pin_in(r, "ada", i, "east", 1);
 	}
 	roles_run(r, 2 * US_PER_MIN);
+	for (unsigned lane = 0; lane < LANES;
+	     lane++) /* so that none counts the store's rows again */
+		pin_in(r, "ada", cid_in(r, lane, 1000), "east", 1);
+	plan_all(r);
 	ask.given |= ASK_ZONES;
 	for (unsigned i = 0; i < PINS; i++)
 		roles_revise(r, "ada", ids[i], &ask);
