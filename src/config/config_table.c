@@ -380,7 +380,8 @@ const struct option_row option_rows[] = {
 	    .help = "Export the store_ metrics."),
 
 	INT("bus.queue_max", bus.queue_max, "65536", "16", "16777216",
-	    "Number of messages that each internal queue holds. Dropped messages are recovered "
+	    "Number of messages that each internal queue holds, in all of its lanes together. "
+	    "Dropped messages are recovered "
 	    "from the store. Each pin or unpin in progress takes one place, so allow about 300 "
 	    "messages per Kubo node."),
 
@@ -622,8 +623,8 @@ const struct option_row option_rows[] = {
 	    "(planner.guard_permille) always allows."),
 	DURATION("planner.guard_window", planner.guard_window_us, "10m", "1ms", "24h",
 		 "Length of the period in which the safety limit against mass unpins "
-		 "(planner.guard_permille) counts unpins. Each thread that places pins has its own "
-		 "count."),
+		 "(planner.guard_permille) counts unpins. The planner, the reconciler and the "
+		 "expiry scan each have their own count."),
 
 	DURATION("ttl.scan_interval", ttl.scan_us, "5m", "10ms", "1h",
 		 "Interval between scans for expired pins. A pin shows as `expiring` this long "

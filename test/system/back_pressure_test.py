@@ -79,9 +79,9 @@ class BackPressure(servers.Story):
         self.assertEqual(self.post(self.other).result().status, 202)
         self.assertEqual(ask("GET", f"/v1/pins/{ids[0]}", key=self.busy).status, 200)
         self.assertEqual(ask("GET", "/readyz").status, 200)
-        self.assertEqual(ask("DELETE", f"/v1/pins/{ids[4]}", headers={"Pinfold-Owner": "busy"}).status, 202)
+        self.assertEqual(ask("DELETE", f"/v1/pins/{ids[4]}", headers={"Pinfold-Owner": "busy"}).status, 204)
         self.assertEqual(self.catch_up(*calls), [202, 202, 200, 202, 202, 200, 200])
-        self.assertIn("\npinfold_http_delayed_total 9\n", ask("GET", "/metrics").body.decode())
+        self.assertIn("\nhttp_delayed_total 9\n", ask("GET", "/metrics").body.decode())
         self.c.until(lambda: all(call.done() for call in waiting_for_content), "the other calls are answered")
 
     def test_a_call_waits_for_five_seconds_at_most_and_holds_no_thread(self):
@@ -93,17 +93,34 @@ class BackPressure(servers.Story):
         self.c.clock.sleep(0.75, step=0.25)
         self.assertEqual([call.done() and call.result().status for call in calls], [202] * len(calls))
 
+    def test_an_owner_keeps_to_its_share_of_the_threads_and_is_refused_beyond_it(self):
+        self.start(http_workers="3", cluster_lease="1m", scylla_lease="1m")
+        self.assertEqual(self.post(self.busy).result().status, 202)
+        self.c.scylla.order("fault of=pins_by_cid like=^INSERT do=hold times=2")
+        calls = [self.post(self.busy) for _ in range(6)]
+        self.c.clock.sleep(14.5, step=0.5)
+        self.assertFalse(any(call.done() for call in calls))
+        self.assertTrue(self.post(self.other).done())
+        self.c.clock.sleep(1, step=0.5)
+        self.assertEqual([call.done() and call.result().status for call in calls], [False] * 2 + [503] * 4)
+        self.assertIn("Retry-After", calls[-1].result().headers)
+        self.assertEqual(self.catch_up(*calls[:2]), [202] * 2)
+
+    def send_and_leave(self, route, header, body):
+        with socket.create_connection(("127.0.0.1", self.server.port)) as client:
+            client.sendall(
+                f"POST {route} HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {self.busy}\r\n{header}\r\n"
+                f"Content-Length: {len(body)}\r\n\r\n{body}".encode()
+            )
+            self.c.clock.settle()
+        self.c.clock.settle()
+
     def test_a_call_whose_client_has_left_changes_nothing_and_takes_no_key(self):
         self.start()
         first = self.fall_behind()
         body = json.dumps(self.c.new_pin(1) | {"name": "left"})
-        with socket.create_connection(("127.0.0.1", self.server.port)) as client:
-            client.sendall(
-                f"POST /v1/pins HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {self.busy}\r\nIdempotency-Key: k\r\n"
-                f"Content-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
-            )
-            self.c.clock.settle()
-        self.c.clock.settle()
+        self.send_and_leave("/v1/pins", "Content-Type: application/json\r\nIdempotency-Key: k", body)
+        self.send_and_leave("/v1/bulk/create", "Content-Type: application/x-ndjson", body)
         self.catch_up(first)
         self.assertNotIn("left", self.names())
         again = self.server.ask("POST", "/v1/pins", self.c.new_pin(1), self.busy, {"Idempotency-Key": "k"})

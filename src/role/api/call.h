@@ -91,7 +91,7 @@ struct call {
 	struct pace_turn turn; /* while it waits or runs */
 	struct span_ref
 		span_ref;      /* a copy, because the loop thread may end `span` while it waits */
-	int64_t delayed_until; /* mono; the latest end of its wait */
+	int64_t delayed_until; /* mono; the latest end of its wait for a backlog */
 };
 
 /* Returns false with *err after a fault; everything else is replied to. */
@@ -230,8 +230,11 @@ bool call_must_wait(struct call *c);
 /* Gives the turn back, if the request has one. */
 void call_end_turn(struct call *c);
 
-/* Runs the handler of a request that has waited, unless its client has left or it would not be admitted now. */
-void call_resume(struct call *c, bool client_left);
+#define CALL_LEFT_TEXT "the connection was closed while the call waited; nothing was changed"
+
+/* Runs the handler of a request that has waited, unless it would not be admitted now.  With a `refusal` it
+ * replies 503 instead. */
+void call_resume(struct call *c, const char *refusal);
 
 /* ---- caches (call_caches.c) ------------------------------------------------------------- */
 

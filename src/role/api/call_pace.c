@@ -28,7 +28,9 @@ static void resume(void *call, struct http_request *req, struct http_response *r
 
 static void sleep_until_turn(struct call *c)
 {
-	const int64_t left_us = c->delayed_until - now_of(c);
+	const int64_t now = now_of(c);
+	const int64_t left_us =
+		c->delayed_until + (now < c->delayed_until ? 0 : PACE_QUEUE_MAX_US) - now;
 	const int64_t us = left_us < PACE_VALID_US ? left_us : PACE_VALID_US;
 	const unsigned ms = us > 0 ? (unsigned)(us / US_PER_MS) + 1 : 1;
 
@@ -41,9 +43,12 @@ static void resume(void *call, struct http_request *req UNUSED, struct http_resp
 {
 	struct call *c = call;
 	const int64_t now = now_of(c);
-	const bool overdue = now >= c->delayed_until || http_response_unwanted(res);
+	const bool gives_up = now >= c->delayed_until + PACE_QUEUE_MAX_US;
+	const enum pace_urgency by_time = now >= c->delayed_until ? PACE_OVERDUE : PACE_IN_TURN;
+	const bool at_once = gives_up || http_response_unwanted(res);
 	void *token;
-	const bool runs = pace_poll(c->api->pace, &c->turn, overdue, now, &token);
+	const bool runs =
+		pace_poll(c->api->pace, &c->turn, at_once ? PACE_AT_ONCE : by_time, now, &token);
 
 	if (token)
 		http_token_release(token);
@@ -52,7 +57,14 @@ static void resume(void *call, struct http_request *req UNUSED, struct http_resp
 		return;
 	}
 	c->pacing = PACING_RUNS;
-	call_resume(c, why == HTTP_GONE);
+	if (why == HTTP_GONE)
+		call_resume(c, CALL_LEFT_TEXT);
+	else
+		call_resume(
+			c,
+			gives_up
+				? "this owner has too many changes in progress; nothing was changed"
+				: NULL);
 }
 
 bool call_must_wait(struct call *c)

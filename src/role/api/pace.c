@@ -76,11 +76,13 @@ static void start(struct pace_turn *turn)
 
 static void start_queued(struct pace *pace, struct paced_owner *owner, int64_t now_us)
 {
-	if (TAILQ_EMPTY(&owner->queued) || is_behind(pace, map_key(owner), now_us))
-		return;
+	const bool behind = !TAILQ_EMPTY(&owner->queued) && is_behind(pace, map_key(owner), now_us);
+
 	while (!TAILQ_EMPTY(&owner->queued) && owner->running < pace->running_max) {
 		struct pace_turn *turn = TAILQ_FIRST(&owner->queued);
 
+		if (behind && !turn->overdue)
+			return;
 		start(turn);
 		if (turn->token)
 			pace->wake(TAKE(turn->token));
@@ -139,15 +141,16 @@ void pace_watch(struct pace *pace, struct pace_turn *turn, void *token)
 	pthread_mutex_unlock(&pace->lock);
 }
 
-bool pace_poll(struct pace *pace, struct pace_turn *turn, bool overdue, int64_t now_us,
+bool pace_poll(struct pace *pace, struct pace_turn *turn, enum pace_urgency urgency, int64_t now_us,
 	       void **token)
 {
 	bool runs;
 
 	pthread_mutex_lock(&pace->lock);
 	*token = TAKE(turn->token);
-	start_queued(pace, turn->owner, now_us); /* a list may have expired */
-	if (overdue && !turn->runs)
+	turn->overdue = urgency != PACE_IN_TURN;
+	start_queued(pace, turn->owner, now_us); /* a list may also have expired */
+	if (urgency == PACE_AT_ONCE && !turn->runs)
 		start(turn);
 	runs = turn->runs;
 	pthread_mutex_unlock(&pace->lock);

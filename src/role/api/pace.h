@@ -13,10 +13,10 @@
 #include "base/map.h"
 #include "store/roster.h"
 
-#define PACE_DELAY_MAX_US \
-	(5 * US_PER_S)            /* after that a call runs anyway, so that no client times out */
-#define PACE_VALID_US US_PER_S    /* of a server's list of owners */
-#define PACE_HERE     MEMBERS_MAX /* as a source: this server */
+#define PACE_DELAY_MAX_US (5 * US_PER_S)  /* for a backlog, so that no client times out */
+#define PACE_QUEUE_MAX_US (10 * US_PER_S) /* after that, for a thread of the owner's share */
+#define PACE_VALID_US     US_PER_S        /* of a server's list of owners */
+#define PACE_HERE         MEMBERS_MAX     /* as a source: this server */
 
 /* The owners that have to wait, in `mem`: once `limit` hints and reports are queued, those with at least an equal
  * share of the limit.  `by_owner` maps owners to their part of `total`, as size_t.  Pure. */
@@ -39,7 +39,7 @@ bool pace_is_behind(struct pace *pace, struct slice owner, int64_t now_us);
 struct pace_turn { /* of one call; private, and stays in place until pace_leave() */
 	TAILQ_ENTRY(pace_turn) link;
 	struct paced_owner *owner;
-	bool runs;
+	bool runs, overdue;
 	void *token;
 };
 
@@ -49,9 +49,15 @@ bool pace_enter(struct pace *pace, struct pace_turn *turn, struct slice owner, i
 /* Has the token of a queued call woken when it may run, at once if it already may. */
 void pace_watch(struct pace *pace, struct pace_turn *turn, void *token);
 
-/* Returns true if a queued call may run now; one that is `overdue` always may.  *token is the one of
- * pace_watch() if it was not woken, and otherwise NULL. */
-bool pace_poll(struct pace *pace, struct pace_turn *turn, bool overdue, int64_t now_us,
+enum pace_urgency {
+	PACE_IN_TURN,
+	PACE_OVERDUE, /* it no longer waits for a backlog, but still for the owner's share */
+	PACE_AT_ONCE,
+};
+
+/* Returns true if a queued call may run now.  *token is the one of pace_watch() if it was not woken, and
+ * otherwise NULL. */
+bool pace_poll(struct pace *pace, struct pace_turn *turn, enum pace_urgency urgency, int64_t now_us,
 	       void **token);
 
 /* Ends a call that runs. */

@@ -66,7 +66,7 @@ static void an_owner_waits_until_no_server_is_behind(void **state UNUSED)
 	assert_int_equal(woken, 0);
 	set_behind(pace, 3, false, 2);
 	assert_int_equal(woken, 1);
-	assert_true(pace_poll(pace, &slow, false, 2, &token));
+	assert_true(pace_poll(pace, &slow, PACE_IN_TURN, 2, &token));
 	assert_null(token);
 	pace_leave(pace, &slow, 3);
 	pace_leave(pace, &fast, 3);
@@ -83,14 +83,14 @@ static void the_list_of_a_silent_server_expires(void **state UNUSED)
 	set_behind(pace, 3, true, 0);
 	assert_false(pace_enter(pace, &turn, IMPORTER, 0));
 	pace_watch(pace, &turn, &woken);
-	assert_false(pace_poll(pace, &turn, false, PACE_VALID_US - 1, &token));
+	assert_false(pace_poll(pace, &turn, PACE_IN_TURN, PACE_VALID_US - 1, &token));
 	assert_ptr_equal(token, &woken);
-	assert_true(pace_poll(pace, &turn, false, PACE_VALID_US, &token));
+	assert_true(pace_poll(pace, &turn, PACE_IN_TURN, PACE_VALID_US, &token));
 	pace_leave(pace, &turn, PACE_VALID_US);
 	pace_free(pace);
 }
 
-static void calls_beyond_the_share_start_in_order_unless_they_are_overdue(void **state UNUSED)
+static void calls_beyond_the_share_start_in_order(void **state UNUSED)
 {
 	struct pace *pace = pace_new(1, count_wake);
 	struct pace_turn turns[4];
@@ -103,11 +103,34 @@ static void calls_beyond_the_share_start_in_order_unless_they_are_overdue(void *
 	pace_leave(pace, &turns[0], 0);
 	pace_watch(pace, &turns[1], &woken[1]); /* its turn came before it watched */
 	assert_int_equal(woken[1], 1);
-	assert_true(pace_poll(pace, &turns[3], true, 0, &token));
+	assert_true(pace_poll(pace, &turns[3], PACE_AT_ONCE, 0, &token));
 	pace_leave(pace, &turns[1], 0);
 	assert_int_equal(woken[2], 0);
 	pace_leave(pace, &turns[3], 0);
 	assert_int_equal(woken[2], 1);
+	pace_leave(pace, &turns[2], 0);
+	pace_free(pace);
+}
+
+static void overdue_calls_pass_a_backlog_but_keep_to_the_share(void **state UNUSED)
+{
+	struct pace *pace = pace_new(1, count_wake);
+	struct pace_turn turns[3];
+	int woken[3] = { 0 };
+	void *token;
+
+	set_behind(pace, PACE_HERE, true, 0);
+	for (int i = 0; i < 3; i++)
+		assert_false(pace_enter(pace, &turns[i], IMPORTER, 0));
+	assert_true(pace_poll(pace, &turns[0], PACE_OVERDUE, 0, &token));
+	assert_false(pace_poll(pace, &turns[1], PACE_OVERDUE, 0, &token));
+	for (int i = 1; i < 3; i++)
+		pace_watch(pace, &turns[i], &woken[i]);
+	pace_leave(pace, &turns[0], 0);
+	assert_int_equal(woken[1], 1);
+	pace_leave(pace, &turns[1], 0);
+	assert_int_equal(woken[2], 0);
+	set_behind(pace, PACE_HERE, false, 0);
 	pace_leave(pace, &turns[2], 0);
 	pace_free(pace);
 }
@@ -119,7 +142,8 @@ int main(void)
 		cmocka_unit_test(many_equal_owners_are_all_behind),
 		cmocka_unit_test(an_owner_waits_until_no_server_is_behind),
 		cmocka_unit_test(the_list_of_a_silent_server_expires),
-		cmocka_unit_test(calls_beyond_the_share_start_in_order_unless_they_are_overdue),
+		cmocka_unit_test(overdue_calls_pass_a_backlog_but_keep_to_the_share),
+		cmocka_unit_test(calls_beyond_the_share_start_in_order),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

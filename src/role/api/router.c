@@ -331,15 +331,14 @@ static bool run_after_wait(struct call *c, struct err *err)
 	return run_handler(c, err);
 }
 
-void call_resume(struct call *c, bool client_left)
+void call_resume(struct call *c, const char *refusal)
 {
 	struct err err = { 0 };
 	SPAN_REF_SCOPE(c->span_ref);
 
-	if (client_left)
-		reply_error(c, API_UNAVAILABLE,
-			    "the connection was closed while the call waited; nothing was changed");
-	finish(c, client_left || run_after_wait(c, &err), &err);
+	if (refusal)
+		reply_error(c, API_UNAVAILABLE, refusal);
+	finish(c, refusal || run_after_wait(c, &err), &err);
 }
 
 static void handle(void *ctx, struct http_request *req, struct http_response *res)

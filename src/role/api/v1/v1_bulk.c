@@ -435,12 +435,17 @@ static void take_lines(struct bulk *b, struct bulk_batch *batch, struct slice by
 }
 
 /* Whoever makes the lines may take hours: meanwhile nothing is held but the rest of a line. */
-static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, struct err *err UNUSED)
+static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, struct err *err)
 {
-	struct bulk_batch *batch = xmalloc(sizeof(*batch));
+	struct bulk_batch *batch;
 	struct bulk *b = arg;
 	SPAN_REF_SCOPE(b->span);
 
+	/* A reply is also unwanted while the server stops, but then the client still waits. */
+	if (b->pauses > 0 && http_response_unwanted(b->c->res) &&
+	    !b->c->api->options.readiness->stopping)
+		return err_set(err, ERR_CANCELED, CALL_LEFT_TEXT);
+	batch = xmalloc(sizeof(*batch));
 	batch->n = 0;
 	b->ended = last;
 	b->pauses = 0;
@@ -457,6 +462,8 @@ static bool pauses(void *arg)
 	const struct api *api = b->c->api;
 
 	if (!api->pace || b->op == BULK_DENY || b->pauses >= PAUSES_MAX)
+		return false;
+	if (api->options.readiness->stopping)
 		return false;
 	if (b->line == 0 && call_takes_down(b->c)) /* the pins of one CID fit into a chunk */
 		return false;

@@ -226,10 +226,12 @@ static bool admit(struct link_upload *u, struct upload_link *link, bool *go, str
 		return refuse_link(c, refusal);
 	c->who = auth.who;
 	c->owner = link->owner;
-	if (call_must_wait(c))
-		return true;
-	return call_authorize(c, c->route->action, c->owner, go, err) &&
-	       (!*go || call_within_rate(c, go, err));
+	if (!call_authorize(c, c->route->action, c->owner, go, err))
+		return false;
+	if (*go && c->pacing == PACING_NONE && !call_within_rate(c, go, err))
+		return false;
+	*go = *go && !call_must_wait(c);
+	return true;
 }
 
 bool v1_upload_by_link(struct call *c, struct err *err)
