@@ -420,7 +420,7 @@ class Cluster(servers.Story):
                                   ('like="index".>.\\?$ do=lose', "places", "returned the wrong rows"),
                                   ('like="period".>= do=lose', "places", "returned the wrong rows"),
                                   ('like="shard".<= do=more', "places", "returned the wrong rows"),
-                                  ("like=now do=error code=8704", "clock", "as it was ordered"),
+                                  ("like=now do=error code=8704 times=0", "clock", "as it was ordered"),
                                   ("like=SELECT.replication do=lose times=3", "data centres", "does not exist"),
                                   ('like=DELETE."peer_id" do=error code=8704', "statements", "as it was ordered")):
             with self.subTest(fault):
