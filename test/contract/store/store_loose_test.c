@@ -27,6 +27,7 @@ struct world {
 	unsigned decisions; /* of `one` */
 	unsigned reads;     /* of tags by `two` */
 	int64_t later_us;   /* than START_US it is */
+	unsigned derived;   /* writes of listings and totals */
 };
 
 static int64_t standing_still(struct clock *clock UNUSED)
@@ -526,6 +527,33 @@ static void what_has_ended_does_not_live_again_where_half_of_it_was_removed(void
 	end(&w);
 }
 
+static enum store_mem_fate refuse_records(void *ctx, void *instance UNUSED,
+					  enum store_mem_call call, const struct store_write *write)
+{
+	struct world *w = ctx;
+
+	if (call != STORE_MEM_WRITE)
+		return FATE_LAND;
+	w->derived += write->table == TABLE_OWNER_PINS || write->table == TABLE_OWNER_TOTALS;
+	return w->armed && write->table == TABLE_PINS_BY_CID ? FATE_FAIL : FATE_LAND;
+}
+
+/* Other callers write the same total, so a sum that is added too early is stored by them. */
+static void a_pin_is_listed_and_counted_only_after_its_records(void **state UNUSED)
+{
+	struct world w = { .clock = { standing_still, standing_still }, .armed = true };
+	struct store_mem_loose knobs = { .fate = refuse_records, .ctx = &w };
+	CLEANUP(store_mem_free) struct store_mem *data = store_mem_new_loose(&knobs);
+
+	begin(&w, data);
+	assert_false(change(w.one, decide_request, &w));
+	assert_int_equal(w.derived, 0);
+	w.armed = false;
+	assert_true(change(w.two, decide_request, &w));
+	assert_int_equal(w.derived, 2);
+	end(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -537,6 +565,7 @@ int main(void)
 		cmocka_unit_test(what_is_derived_from_more_outdoes_what_lands_later),
 		cmocka_unit_test(who_was_outdone_by_less_than_his_own_writes_again),
 		cmocka_unit_test(what_has_ended_does_not_live_again_where_half_of_it_was_removed),
+		cmocka_unit_test(a_pin_is_listed_and_counted_only_after_its_records),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
