@@ -7,6 +7,8 @@ The clock is simulated, so a delayed call stays delayed until the test lets time
 import concurrent.futures
 import contextlib
 import json
+import os
+import pathlib
 import socket
 import subprocess
 
@@ -133,6 +135,34 @@ class BackPressure(servers.Story):
         revoke = self.begin(self.server.ask, "DELETE", f"/v1/keys/{key['id']}", headers={"Pinfold-Owner": "busy"})
         self.assertEqual(self.catch_up(call), [401])
         self.c.until(revoke.done, "the revocation is answered")
+
+    def test_an_upload_link_above_the_request_rate_is_refused_without_waiting(self):
+        self.start()
+        link = self.server.ask("POST", "/v1/upload-links", {}, self.busy).json["path"]
+        with self.c.clock.running():
+            self.server.cli("owner", "set", "busy", "--max-requests", "100")
+        first = self.fall_behind()
+        self.assertIn(429, (self.server.ask("GET", "/v1/usage", key=self.busy).status for _ in range(1000)))
+        upload = self.begin(self.server.ask, "POST", link, key="", raw=b"hello")
+        self.assertEqual(upload.done() and upload.result().status, 429)
+        self.catch_up(first)
+
+    def test_a_stopping_server_runs_the_calls_that_wait(self):
+        self.start()
+        line = json.dumps(self.c.new_pin(1))
+        single = self.fall_behind()
+        bulk = self.begin(self.server.ask, "POST", "/v1/bulk/create", key=self.busy, raw=line, headers=NDJSON)
+        self.assertFalse(bulk.done())
+        self.server.process.terminate()
+        self.c.clock.sleep(1, step=0.1)
+        self.assertEqual(single.done() and single.result().status, 202)
+        self.assertEqual(bulk.done() and [line["status"] for line in bulk.result().lines], [202])
+
+    def test_a_worker_process_fetches_at_normal_priority(self):
+        self.start(members=True)
+        tasks = pathlib.Path(f"/proc/{self.c.worker.process.pid}/task").iterdir()
+        nice = {(task / "comm").read_text().strip(): os.getpriority(os.PRIO_PROCESS, int(task.name)) for task in tasks}
+        self.assertEqual([nice[name] for name in ("receiver", "sender", "worker")], [os.nice(0)] * 3)
 
     def test_other_streams_of_the_connection_go_on(self):
         self.start()

@@ -67,9 +67,9 @@ class Cluster:
         self.servers = [self.server, *others]
         key = self.worker_key()
         kubos = [kubo.url for kubo in self.kubos]
-        worker = distributed.Worker(home / "worker", [self.server.url], key, kubos, waits={}, **of_workers)
-        self.start_worker(worker)
-        for process in (*self.servers, worker):
+        self.worker = distributed.Worker(home / "worker", [self.server.url], key, kubos, waits={}, **of_workers)
+        self.start_worker(self.worker)
+        for process in (*self.servers, self.worker):
             stack.callback(process.kill)
 
     def start_kubo(self, *args: str) -> servers.FakeKubo:
