@@ -19,8 +19,9 @@ from typing import Any
 from driver import BUILD, ROOT, fake_kubo, free_port, stop
 
 HELPER = BUILD / "bench/plain_cql"
-# tools/cassandra favours a quick start, and stops the JIT at C1.
-JVM = "-XX:TieredStopAtLevel=4 -XX:-UseDynamicNumberOfCompilerThreads -Xms2g -Xmx2g -Xmn600m"
+# tools/cassandra favours a quick start, and stops the JIT at C1.  Its serial collector halts the node for about a
+# second when the heap is full, so the heap is large enough for a whole run.
+JVM = "-XX:TieredStopAtLevel=4 -XX:-UseDynamicNumberOfCompilerThreads -Xms8g -Xmx8g -Xmn600m"
 BACKGROUND_THREADS = re.compile("C[12] Compiler|Sweeper|Memtable|PerDisk|Compaction")
 OF_TIMERS = re.compile(
     r"SCAN (wake|pin_ttl_queue|peer_open)|"
