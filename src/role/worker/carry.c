@@ -512,6 +512,7 @@ static bool after_fetch(struct node *node, struct task *t, const struct kubo_don
 {
 	if (t->root.fetching && (done->outcome == KUBO_OK || done->outcome == KUBO_ALREADY_PINNED))
 		return node_begin(node, t, err);
+	widen_fetched(t, done);
 	t->fetched = done->outcome == KUBO_OK;
 	t->walked = t->fetched && done->progress.nodes > 0;
 	t->fetched_bytes = t->fetched && t->copy.mode != PIN_DIRECT ? done->progress.bytes : 0;

@@ -510,6 +510,8 @@ bool narrow_done(struct node *node, struct task *task, const struct kubo_done *d
 void widen_assign(struct task *task);
 /* The task's probes have found no pin of the assigned mode. */
 void widen_probed(struct task *task);
+/* Takes note of the outcome of a pin/add. */
+void widen_fetched(struct task *task, const struct kubo_done *done);
 /* True if the task's next fetch is to pin only the root. */
 bool widen_pins_root_first(const struct task *task);
 /* True if the root must be read before the task's next fetch. */

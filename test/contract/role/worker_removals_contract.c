@@ -657,6 +657,26 @@ static bool overtake_the_removal_of_an_anchor(int64_t after_us)
 	return overtaken;
 }
 
+static void a_root_that_is_lost_under_its_anchor_does_not_count(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = start(
+		&(struct roles_options){ .nodes = 1, .dags = true, .patience_us = US_PER_MIN });
+	const char *cid = roles_text(r, 1);
+	const struct ulid dag = roles_pin(r, "ada", 1, NULL);
+	const struct ulid root = roles_pin(r, "ada", 1, &(struct pin_ask){ .direct = true });
+
+	roles_run(r, 5 * US_PER_S);
+	fake_kubo_knobs(r->fake, 0)->latency_us = 2 * US_PER_S;
+	roles_unpin(r, "ada", dag);
+	assert_true(run_until_anchored(r, cid, true));
+	fake_kubo_damage(r->fake, 0, cid, FAKE_MISSING);
+	fake_kubo_fetch(r->fake, 0, cid, FAKE_KUBO_NEVER);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_null(fake_kubo_pin(r->fake, 0, cid));
+	assert_int_not_equal(status(r, root), STATUS_PINNED);
+}
+
 static void an_anchor_is_pinned_again_if_an_order_overtakes_its_removal(void **state UNUSED)
 {
 	unsigned overtaken = 0;
@@ -715,6 +735,7 @@ int main(void)
 		cmocka_unit_test(nor_when_it_could_not_be_put_back_before_the_new_request),
 		cmocka_unit_test(a_removal_that_is_refused_tells_nothing_that_kubo_did_not_tell),
 		cmocka_unit_test(a_direct_pin_that_was_put_back_may_be_covered_again),
+		cmocka_unit_test(a_root_that_is_lost_under_its_anchor_does_not_count),
 		cmocka_unit_test(an_anchor_is_pinned_again_if_an_order_overtakes_its_removal),
 		cmocka_unit_test(a_users_direct_pin_serves_a_direct_request_and_stays),
 	};
