@@ -29,12 +29,18 @@ int64_t pinfold_change_delay_us(const struct pinfold_state *s)
 	return 2 * s->config.store.scylla.timeout_us;
 }
 
+/* Concurrent callers use the same shard, so that their records share a request. */
+static uint8_t current_shard(struct pinfold_state *s)
+{
+	return (uint8_t)((s->instance.no + clock_mono_us(&s->clock) / US_PER_S) % CHANGES_SHARDS);
+}
+
 static struct event_row announcement(struct pinfold_state *s, struct slice cid, bool removal,
 				     int64_t at_us)
 {
 	struct event_row row = {
 		.stream = CHANGES_STREAM,
-		.shard = (uint8_t)(store_shard(s->store, cid) % CHANGES_SHARDS),
+		.shard = current_shard(s),
 		.at = at_us,
 		.subject = s->owner,
 		.amount = removal ? -1 : 1,
@@ -87,6 +93,7 @@ static bool apply(struct pinfold_call *call, struct pinfold_state *s, const stru
 		.announce = flags & PINFOLD_QUIET ? NULL : announce_before,
 		.proceed = proceed,
 		.unpinnable = (flags & PINFOLD_UNPINNABLE) != 0,
+		.unplanned = true,
 		.ctx = &writing,
 	};
 	CLEANUP(state_batch_free)
@@ -204,8 +211,8 @@ enum pinfold_result pinfold_unmarshal(struct pinfold_call *call, struct pinfold_
 				      pinfold_read_fn *fn, void *ctx)
 {
 	CLEANUP(state_batch_free)
-	struct state_batch *batch =
-		state_batch_new(s->store, s->owner, &(struct state_batch_options){ 0 });
+	struct state_batch *batch = state_batch_new(
+		s->store, s->owner, &(struct state_batch_options){ .unplanned = true });
 	struct source source = { call, fn, ctx };
 
 	return call_result(call, state_unmarshal(batch, pull, &source, &call->err));

@@ -417,7 +417,7 @@ bool store_change_with(struct store *store, const struct change_call *call, stru
 	const size_t n = call->n;
 	struct target *targets = arena_new_array(mem, struct target, n);
 	/* Who is woken sees to those that were made before one failed. */
-	size_t most = store_serial(store) || !call->first ? n : TOGETHER_MAX;
+	size_t most = !store_serial(store) && (call->first || call->unplanned) ? TOGETHER_MAX : n;
 	bool ok = true, written = false;
 
 	for (size_t i = 0; i < n; i++)
@@ -442,20 +442,15 @@ bool store_change_with(struct store *store, const struct change_call *call, stru
 	return ok;
 }
 
-bool store_change_announced(struct store *store, const struct slice *cids, void *const *ctxs,
-			    size_t n, const struct wake *first, const struct event_row *events,
-			    store_decide *decide_fn, struct arena *mem, struct err *err)
-{
-	const struct change_call call = { cids, ctxs, n, first, events, decide_fn };
-
-	return store_change_with(store, &call, mem, err);
-}
-
 bool store_change_waking(struct store *store, const struct slice *cids, void *const *ctxs, size_t n,
 			 const struct wake *first, store_decide *decide_fn, struct arena *mem,
 			 struct err *err)
 {
-	return store_change_announced(store, cids, ctxs, n, first, NULL, decide_fn, mem, err);
+	const struct change_call call = {
+		.cids = cids, .ctxs = ctxs, .n = n, .first = first, .decide = decide_fn
+	};
+
+	return store_change_with(store, &call, mem, err);
 }
 
 bool store_change(struct store *store, const struct slice *cids, void *const *ctxs, size_t n,

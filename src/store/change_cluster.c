@@ -168,8 +168,9 @@ static bool only_creates(const struct changing *c, const struct target *t)
 {
 	const struct cid_change *change = &t->change;
 
-	if (!c->call->first ||
-	    change->n_desired + change->n_observed + change->n_forget + change->n_bury)
+	if (!c->call->first && !c->call->unplanned)
+		return false;
+	if (change->n_desired + change->n_observed + change->n_forget + change->n_bury)
 		return false;
 	for (size_t i = 0; i < change->n_facts; i++)
 		if (touch_of(change, &change->facts[i]) != CREATED)
@@ -178,7 +179,7 @@ static bool only_creates(const struct changing *c, const struct target *t)
 }
 
 /* The first requests of a CID need no second read: nobody can have ended them, and the pass that their
- * wake row triggers checks their rows. */
+ * wake row triggers checks their rows.  Without a planner, the first sweep of a later server does. */
 static bool creates_cid(const struct changing *c, const struct target *t)
 {
 	return t->view.n_facts == 0 && only_creates(c, t) && !left_undone(c, t);

@@ -109,6 +109,7 @@ struct chunk {
 	size_t cap_buckets, cap_rows;
 	struct limits max;
 	bool probes; /* as of a query */
+	bool records_only;
 };
 
 static bool on_fact(void *ctx, const void *row)
@@ -170,6 +171,8 @@ static bool chunk_read(struct store *store, struct chunk *c, struct place from, 
 
 	if (!store_read(store, &facts, on_fact, c, err))
 		return false;
+	if (c->records_only)
+		return true;
 	if (c->rows.n_facts >= c->max.facts) { /* what lies behind belongs to later chunks */
 		copy_last.bucket = c->fact_buckets[c->rows.n_facts - 1];
 		copy_last.cid = c->rows.facts[c->rows.n_facts - 1].cid;
@@ -215,6 +218,7 @@ struct span {
 	uint32_t last;
 	struct limits read; /* of the chunk it read last */
 	bool probes;        /* as of a query */
+	bool records_only;
 };
 
 /* `read_ends`: there may be more behind this CID, and nothing of it is read yet. */
@@ -267,9 +271,11 @@ static bool scan_views(struct store *store, struct span *span, view_fn *each, vo
 
 	span->read = chunk_limits;
 	for (;;) {
-		struct chunk chunk = {
-			.mem = mem, .rows.mem = mem, .max = span->read, .probes = span->probes
-		};
+		struct chunk chunk = { .mem = mem,
+				       .rows.mem = mem,
+				       .max = span->read,
+				       .probes = span->probes,
+				       .records_only = span->records_only };
 		struct place horizon, place, next;
 		struct merge m = { 0 };
 		bool cut, more;
@@ -339,6 +345,17 @@ bool store_scan_cids(struct store *store, unsigned part, unsigned parts, struct 
 
 	return span_of(part, parts, from, &span, err) &&
 	       scan_views(store, &span, on_cid, &scan, err);
+}
+
+bool store_scan_records(struct store *store, store_cid_fn *each, void *ctx, struct err *err)
+{
+	struct cid_scan scan = { .each = each, .ctx = ctx };
+	struct span span;
+
+	if (!span_of(0, 1, (struct slice){ 0 }, &span, err))
+		return false;
+	span.records_only = true;
+	return scan_views(store, &span, on_cid, &scan, err);
 }
 
 /* ---- past what cannot be read --------------------------------------------------------- */

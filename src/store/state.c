@@ -12,7 +12,6 @@
 #define CHANGE_CIDS  256               /* CIDs of one change of the store */
 #define BATCH_BYTES  ((size_t)4 << 20) /* of pins; memory is bounded whatever a pin holds */
 #define STREAM_BYTES 65536
-#define LATE_WAKE_US US_PER_MIN
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
@@ -47,11 +46,13 @@ static uint64_t last_end(struct slice owner, const struct cid_view *view)
 bool state_get_version(struct store *store, struct slice owner, struct slice cid, struct arena *mem,
 		       struct slice *out, uint64_t *version, struct err *err)
 {
+	struct view_builder records = { .mem = mem };
 	const struct request *r;
 	struct cid_view view;
 
-	if (!store_view(store, cid, mem, &view, err))
+	if (!view_add_facts(store, cid, store_bucket(store, cid), owner, &records, err))
 		return false;
+	view = (struct cid_view){ .cid = cid, .facts = records.facts, .n_facts = records.n_facts };
 	r = newest(owner, &view, mem);
 	*out = r ? cluster_pin_bytes(r, mem) : (struct slice){ NULL, 0 };
 	*version = r ? r->revision->rev : last_end(owner, &view);
@@ -124,7 +125,7 @@ bool state_list(struct store *store, struct slice owner, state_pin_fn *each, voi
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct listing listing = { owner, mem, each, ctx };
 
-	return store_scan_cids(store, 0, 1, (struct slice){ NULL, 0 }, on_cid, &listing, err);
+	return store_scan_records(store, on_cid, &listing, err);
 }
 
 /* ---- orders ------------------------------------------------------------------------------- */
@@ -336,9 +337,9 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		return false;
 	o->changed = true;
 	*wake = (struct wake){ .due_at = now_us, .cause = WAKE_REQUEST };
-	*out = (struct cid_change){
-		.facts = facts, .n_facts = n_facts, .wake = wake, .n_wake = !o->options->announce
-	};
+	*out = (struct cid_change){ .facts = facts, .n_facts = n_facts, .wake = wake };
+	/* Copies mean that a server has managed the CID, and it may come back. */
+	out->n_wake = !o->options->unplanned || view->n_copies > 0;
 	return true;
 }
 
@@ -380,38 +381,34 @@ static size_t together(const struct state_batch *b, size_t at)
 	return n;
 }
 
-static bool change_announced(struct state_batch *b, const struct slice *cids, void *const *orders,
-			     size_t n, struct arena *mem, struct err *err)
-{
-	struct event_row *events = arena_new_array(mem, struct event_row, n);
-	const struct wake wake = { .due_at = clock_wall_us(b->store->options.clock) + LATE_WAKE_US,
-				   .cause = WAKE_REQUEST };
-
-	for (size_t i = 0; i < n; i++) {
-		const struct order *o = orders[i];
-
-		events[i] = b->options.announce(b->options.ctx, o->cid, !o->pin.ptr);
-	}
-	return store_change_announced(b->store, cids, orders, n, &wake, events, decide, mem, err);
-}
-
 static bool change(struct state_batch *b, struct order *orders, size_t n, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct event_row *events =
+		b->options.announce ? arena_new_array(mem, struct event_row, n) : NULL;
 	struct slice cids[CHANGE_CIDS];
 	void *ctxs[CHANGE_CIDS];
+	struct change_call call = { .cids = cids,
+				    .ctxs = ctxs,
+				    .n = n,
+				    .events = events,
+				    .decide = decide,
+				    .unplanned = b->options.unplanned,
+				    .creates = b->options.unplanned };
 
 	for (size_t i = 0; i < n; i++) {
-		cids[i] = orders[i].cid;
-		ctxs[i] = &orders[i];
-		if (orders[i].pin.ptr &&
-		    !store_new_request_id(b->store, orders[i].owner, &orders[i].id,
-					  &orders[i].created_at, err))
+		struct order *o = &orders[i];
+
+		cids[i] = o->cid;
+		ctxs[i] = o;
+		if (!o->pin.ptr)
+			call.creates = false;
+		else if (!store_new_request_id(b->store, o->owner, &o->id, &o->created_at, err))
 			return false;
 	}
-	if (b->options.announce)
-		return change_announced(b, cids, ctxs, n, mem, err);
-	return store_change(b->store, cids, ctxs, n, decide, mem, err);
+	for (size_t i = 0; events && i < n; i++)
+		events[i] = b->options.announce(b->options.ctx, cids[i], !orders[i].pin.ptr);
+	return store_change_with(b->store, &call, mem, err);
 }
 
 int64_t state_batch_left_us(const struct state_batch *b)

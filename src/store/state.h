@@ -53,11 +53,11 @@ struct state_batch_options {
 	size_t size;        /* sent when so many orders, or 4 MiB, are collected; 0: 1,000 */
 	int64_t timeout_us; /* or when the oldest is so old: state_batch_left_us(); 0: 1 s */
 	state_tell_fn *tell;
-	/* Optional.  The readers of the events drive Kubo, so a planner is woken only after a minute,
-	 * which saves the re-read of a new pin. */
-	state_announce_fn *announce;
-	state_proceed_fn *proceed; /* optional */
-	bool unpinnable;           /* accept CIDs that Kubo cannot pin, such as IPNS names */
+	state_announce_fn *announce; /* optional */
+	state_proceed_fn *proceed;   /* optional */
+	bool unpinnable;             /* accept CIDs that Kubo cannot pin, such as IPNS names */
+	/* ipfs-cluster peers drive Kubo, and no planner runs.  A CID without copies gets no wake row. */
+	bool unplanned;
 	void *ctx;
 };
 

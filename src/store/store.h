@@ -210,21 +210,18 @@ bool store_change_waking(struct store *store, const struct slice *cids, void *co
 			 const struct wake *first, store_decide *decide, struct arena *mem,
 			 struct err *err) MUST_CHECK;
 
-/* The same, and appends `events[i]` to the event log with the first wake row of `cids[i]`, also if
- * the change turns out to be empty. */
-bool store_change_announced(struct store *store, const struct slice *cids, void *const *ctxs,
-			    size_t n, const struct wake *first, const struct event_row *events,
-			    store_decide *decide, struct arena *mem, struct err *err) MUST_CHECK;
-
 struct change_call { /* the arguments of the functions above, and more */
 	const struct slice *cids;
 	void *const *ctxs;
 	size_t n;
-	const struct wake *first;       /* may be NULL */
-	const struct event_row *events; /* may be NULL */
+	const struct wake *first; /* may be NULL */
+	/* One for each CID, logged before its change, even if that is empty.  May be NULL. */
+	const struct event_row *events;
 	store_decide *decide;
 	/* A planner of this process is told next, so the result is remembered with `first`. */
 	bool remember;
+	/* No planner runs on the store, so the first requests of a CID need no wake row. */
+	bool unplanned;
 	/* Only requests are created.  A cluster then assumes that a CID without any has no copies. */
 	bool creates;
 	/* Whether the decision accepts the view that is remembered with this wake row, instead of a
@@ -440,6 +437,10 @@ typedef bool store_cid_fn(void *ctx, const struct cid_view *view, struct slice p
 			  bool read_ends);
 bool store_scan_cids(struct store *store, unsigned part, unsigned parts, struct slice from,
 		     store_cid_fn *each, void *ctx, struct err *err) MUST_CHECK;
+
+/* Every CID that has records, in store order.  The views have no copies. */
+bool store_scan_records(struct store *store, store_cid_fn *each, void *ctx,
+			struct err *err) MUST_CHECK;
 
 /* Has a read failed because of what lies there, so that other rows can be read all the same?  A row
  * makes no sense, or one partition has more deleted ones than Cassandra passes. */

@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import ctypes
 import datetime
+import functools
 import http.client
 import json
 import os
@@ -65,8 +66,10 @@ def pin_lines(*cids, **fields):
 class Peer(ipfs_cluster.Peer):
     """A peer that stock ipfs-cluster-service initialised, and that either program can run."""
 
+    program = [PROGRAM]
+
     def ours(self, *args, stdin=None):
-        return subprocess.run([PROGRAM, "-c", self.dir, *args], input=stdin, capture_output=True, text=True,
+        return subprocess.run([*self.program, "-c", self.dir, *args], input=stdin, capture_output=True, text=True,
                               timeout=servers.PATIENCE, check=False)
 
     def must(self, *args, stdin="", code=0):
@@ -101,7 +104,7 @@ class Peer(ipfs_cluster.Peer):
     def start_daemon(self, *others, flags=(), env=None):
         seeds = [f"--bootstrap=/ip4/127.0.0.1/tcp/{peer.swarm_port}/p2p/{peer.id}" for peer in others]
         with open(self.dir / "log", "ab") as log:
-            self.process = subprocess.Popen([PROGRAM, "-c", self.dir, "daemon", *seeds, *flags],
+            self.process = subprocess.Popen([*self.program, "-c", self.dir, "daemon", *seeds, *flags],
                                             stdout=log, stderr=log, env=os.environ | (env or {}))
         servers._started.callback(self.stop)
 
@@ -609,24 +612,46 @@ class Commands(Simulated):
 
 
 class Requests(servers.Story):
-    def test_an_add_takes_9_requests_in_4_round_trips(self):
-        scylla, db = simulated_database(self)
-        library, state = ctypes.CDLL(LIBRARY), ctypes.c_void_p()
-        library.pinfold_call_new.restype = ctypes.c_void_p
-        call = ctypes.c_void_p(library.pinfold_call_new())
+    def setUp(self):
+        self.scylla, db = simulated_database(self)
+        self.library, self.state = ctypes.CDLL(LIBRARY), ctypes.c_void_p()
+        self.library.pinfold_call_new.restype = ctypes.c_void_p
+        self.call = ctypes.c_void_p(self.library.pinfold_call_new())
         config = json.dumps({"scylladb": db | {"lease": "1h", "timeout": "10m"}}).encode()
-        self.assertEqual(library.pinfold_open(call, config, None, None, ctypes.byref(state)), 0)
-        self.addCleanup(library.pinfold_close, state)
-        self.addCleanup(scylla.order, "heal")
+        self.assertEqual(self.library.pinfold_open(self.call, config, None, None, ctypes.byref(self.state)), 0)
+        self.addCleanup(self.library.pinfold_close, self.state)
+        self.addCleanup(self.scylla.order, "heal")
 
-        def add(n):
-            cid = bytes([1, 0x55, 0x12, 32]) + b"%032d" % n
-            pin = b"\x0a\x24" + cid + b"\x10\x01\x32\x06\x1a\x04name"  # api.pb.Pin with a name
-            return library.pinfold_add(call, state, cid, ctypes.c_size_t(len(cid)), pin, ctypes.c_size_t(len(pin)))
+    def on_pin(self, function, n):
+        cid = bytes([1, 0x55, 0x12, 32]) + b"%032d" % n
+        pin = b"\x0a\x24" + cid + b"\x10\x01\x32\x06\x1a\x04name"  # api.pb.Pin with a name
+        value = (pin, ctypes.c_size_t(len(pin))) if function == "add" else ()
+        return getattr(self.library, f"pinfold_{function}")(
+            self.call, self.state, cid, ctypes.c_size_t(len(cid)), *value)
 
-        def counts():
-            return collections.Counter({k: n for k, n in json.loads(scylla.order("count")).items()
-                                        if k.startswith(("read ", "write ")) and k not in CACHED})
+    def counts(self):
+        return collections.Counter({k: n for k, n in json.loads(self.scylla.order("count")).items()
+                                    if k.startswith(("read ", "write ")) and k not in CACHED})
+
+    def test_reads_need_only_the_records_and_no_call_writes_a_wake_row(self):
+        def requests(function, n):
+            before = self.counts()
+            self.assertEqual(self.on_pin(function, n), 0)
+            return self.counts() - before
+
+        for function in "add", "remove":  # loads the totals
+            requests(function, 0)
+        self.assertEqual([name for name in requests("add", 1) if name.startswith("read")], ["read pins_by_cid"])
+        self.assertEqual(requests("has", 1), {"read pins_by_cid": 1})
+        before = self.counts()
+        listed = ctypes.CFUNCTYPE(ctypes.c_int)(lambda: 0)
+        self.assertEqual(self.library.pinfold_list(self.call, self.state, listed, None), 0)
+        self.assertEqual(list(self.counts() - before), ["read pins_by_cid"])
+        self.assertEqual(requests("remove", 1).total(), 11)
+        self.assertEqual(self.scylla.count("write wake"), 0)
+
+    def test_an_add_takes_7_requests_in_4_round_trips(self):
+        scylla, counts, add = self.scylla, self.counts, functools.partial(self.on_pin, "add")
 
         def measure(n):
             """Answers are held until no more requests arrive.  A slow machine can only add round trips."""
@@ -648,7 +673,7 @@ class Requests(servers.Story):
         self.assertEqual(add(0), 0)  # prepares the statements
         scylla.order("fault do=hold times=1000000 like=^(?!.*(schema_version|owners))")
         requests, round_trips = min(map(measure, range(1, 9)))
-        self.assertTrue(requests <= 9 and round_trips <= 4, f"{requests} requests in {round_trips} round trips")
+        self.assertTrue(requests <= 7 and round_trips <= 4, f"{requests} requests in {round_trips} round trips")
 
 
 if __name__ == "__main__":
