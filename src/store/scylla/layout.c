@@ -493,8 +493,7 @@ bool layout_has(const struct layout_statement *s)
 	case LAYOUT_GET:
 		return s->group == first && layout_has_turn(s->table);
 	case LAYOUT_PLACE:
-		return s->group == 0 && (s->after || !s->until) &&
-		       s->n_equal < schema->n_key + !s->after;
+		return s->group == 0 && s->n_equal < schema->n_key + !(s->after || s->until);
 	case LAYOUT_SWEEP:
 		return s->group == 0 && layout_is_sweep(s->table, 0);
 	case LAYOUT_RANGE:

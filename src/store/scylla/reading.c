@@ -236,20 +236,39 @@ static bool make_call(struct reading *r, const struct layout_statement *what,
 	return statement_of(r->source->statements, what, &call->statement, err);
 }
 
+/* Whether a query of events ends at a time inside the place with this token.  The database then has to apply
+ * that bound, or it would send later rows, such as the change records that are dated ahead. */
+static bool ends_inside(const struct reading *r, int64_t token)
+{
+	const struct store_query *q = r->q;
+
+	if (q->table != TABLE_EVENT_LOG || q->n_until != layout_token_columns(q->table))
+		return false;
+	if (!ends_at_token(q) ||
+	    !layout_is_fixed(q->table, q->until, layout_hashed_columns(q->table)))
+		return false;
+	return token == token_of(r, q->until, q->n_until);
+}
+
 /* The rows of one place that have the first `n_equal` key columns of `row`, and if `after` lie
  * behind it by the next one. */
 static bool call_place(struct reading *r, const void *row, unsigned n_equal, bool after,
 		       struct arena *mem, struct cql_call *call, struct err *err)
 {
+	const int64_t token = token_of(r, row, r->schema->n_key);
 	struct layout_statement what = { .verb = LAYOUT_PLACE,
 					 .table = r->q->table,
 					 .n_equal = (uint8_t)n_equal,
-					 .after = after };
+					 .after = after,
+					 .until = n_equal + 1 == r->q->n_until &&
+						  ends_inside(r, token) };
 	VALUES v = { 0 };
 
-	values_add_place(&v, token_of(r, row, r->schema->n_key));
+	values_add_place(&v, token);
 	for (unsigned i = 0; i < n_equal + after; i++)
 		values_add_column(&v, &r->schema->columns[i], row);
+	if (what.until)
+		values_add_column(&v, &r->schema->columns[n_equal], r->q->until);
 	return make_call(r, &what, &v, rows_wanted(r), mem, call, err);
 }
 
@@ -322,6 +341,9 @@ static bool add_parts(struct reading *r, struct round *round, int64_t before, in
 		rows -= PART_ROWS;
 	}
 	round->to_the_end = true;
+	if (left <= PLACE && ends_inside(r, last))
+		return call_place(r, r->q->until, r->q->n_until - 1, false, round->mem,
+				  next_call(round), err);
 	return call_range(r, before, last, rows, round->mem, next_call(round), err);
 }
 

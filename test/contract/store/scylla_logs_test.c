@@ -271,6 +271,36 @@ static void a_page_within_a_busy_minute_takes_two_requests_for_each_stripe(void 
 	assert_int_equal(requests(fx) - before, 2 * STRIPES);
 }
 
+static void the_database_sends_no_record_after_the_end_of_a_query(void **state)
+{
+	enum { RECORDS = 180 }; /* one for each second */
+	static const struct {
+		int from, until;
+	} spans[] = { { 10, 12 }, { 58, 61 }, { 60, 60 }, { 59, 119 }, { 119, 120 } };
+	const int64_t start = START_US - START_US % US_PER_H - US_PER_MIN;
+	struct fixture *fx = *state;
+	struct event_row *all = arena_new_array(fx->mem, struct event_row, RECORDS);
+	struct err err;
+
+	for (int i = 0; i < RECORDS; i++)
+		all[i] = (struct event_row){ .stream = SLICE_LIT("feed"),
+					     .at = start + i * US_PER_S };
+	MUST(store_append(fx->store, all, RECORDS, &err));
+	for (size_t i = 0; i < ARRAY_LEN(spans); i++) {
+		const struct event_query query = { .stream = SLICE_LIT("feed"),
+						   .from_us = all[spans[i].from].at,
+						   .until_us = all[spans[i].until].at,
+						   .limit = 1000 };
+		const unsigned before = fake_scylla_count(&server, "rows event_log");
+		const struct event_row **rows;
+		size_t n;
+
+		MUST(store_events(fx->store, &query, fx->mem, &rows, &n, &err));
+		assert_int_equal(n, spans[i].until - spans[i].from + 1);
+		assert_int_equal(fake_scylla_count(&server, "rows event_log") - before, n);
+	}
+}
+
 #define PINS  600
 #define PEERS 2
 
@@ -341,6 +371,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		CASE(the_model_agrees_with_the_tokens_of_written_rows),
+		CASE(the_database_sends_no_record_after_the_end_of_a_query),
 		CASE(no_log_is_striped_until_the_upgrade_is_finished),
 		CASE(a_server_that_has_not_seen_the_upgrade_finish_can_mark_a_pin_as_restored),
 		CASE(the_audit_log_grows_after_the_delay_whatever_the_servers_clock_says),
