@@ -22,9 +22,13 @@ import (
 const (
 	cursorFile   = "scylla-cursor"
 	pollInterval = 250 * time.Millisecond
-	// overlap is read again on each poll, because records arrive late and clocks differ.
-	overlap      = 3 * time.Second
-	saveInterval = 10 * time.Second
+	// overlap is how long after its date a record may arrive, because writes take time and clocks differ.
+	overlap = 3 * time.Second
+	// usualDelay is the part of the overlap that each poll reads again. The records that are older
+	// than the overlap are read a last time once in each settleInterval.
+	usualDelay     = pollInterval
+	settleInterval = time.Second
+	saveInterval   = 10 * time.Second
 	// minMemory is how long a delivery is remembered at least, to allow for writers with a longer timeout.
 	minMemory = 10 * time.Minute
 	// maxPending bounds the records that were read but not delivered yet.
@@ -66,8 +70,10 @@ type feed struct {
 	journal *journal
 
 	// Only poll and close use these.
-	at, saved time.Time
-	seen      map[scyllastate.Change]bool
+	at      time.Time // the end of the last poll
+	settled time.Time // no unread record is dated before this
+	saved   time.Time
+	seen    map[scyllastate.Change]bool
 
 	room, catchUpRoom, unpinRoom, pinSlots, unpinSlots chan struct{} // semaphores
 	workers                                            sync.WaitGroup
@@ -152,7 +158,7 @@ func openFeed(self peer.ID, src source, dir string, deliver deliverFunc) (*feed,
 		return nil, err
 	}
 	f := &feed{
-		self: self, source: src, dir: dir, deliver: deliver, journal: delivered, at: at, saved: time.Now(),
+		self: self, source: src, dir: dir, deliver: deliver, journal: delivered, at: at, settled: at.Add(-overlap), saved: time.Now(),
 		seen: map[scyllastate.Change]bool{}, pending: map[api.Cid][]record{},
 		room: make(chan struct{}, maxPending), catchUpRoom: make(chan struct{}, maxUnpins), unpinRoom: make(chan struct{}, maxUnpins),
 		pinSlots: make(chan struct{}, concurrency), unpinSlots: make(chan struct{}, concurrency),
@@ -177,17 +183,35 @@ func (f *feed) health() error {
 	return errors.Join(fmt.Errorf("this peer has delivered none of %d waiting changes for %s", maxPending, stalled.Round(time.Second)), f.lastFailure)
 }
 
+// nextReads returns the intervals that a poll reads, the last of which ends at the new value of at,
+// and the new value of settled.
+func nextReads(at, settled, now time.Time) (reads []interval, nextSettled time.Time) {
+	fresh := interval{from: at.Add(-usualDelay), until: earlier(at.Add(time.Hour), now)}
+	complete := fresh.until.Add(-overlap)
+	switch {
+	case complete.Sub(settled) < settleInterval:
+		return []interval{fresh}, earlier(settled, complete) // the clock may have been set back a little
+	case complete.Before(fresh.from):
+		return []interval{{from: settled, until: complete}, fresh}, complete
+	}
+	return []interval{{from: settled, until: fresh.until}}, complete
+}
+
+func earlier(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
+}
+
 // poll starts delivering up to an hour of changes. The deliveries run until ctx ends.
 func (f *feed) poll(ctx context.Context) error {
-	until := f.at.Add(time.Hour)
-	if now := time.Now(); now.Before(until) {
-		until = now.Round(0) // records have no monotonic time
-	}
+	reads, settled := nextReads(f.at, f.settled, time.Now().Round(0)) // records have no monotonic time
 	// The lease also vouches for the clock, whose jump would move the position past unwritten changes.
 	if err := f.source.Lease(); err != nil {
 		return err
 	}
-	err := f.source.Changes(ctx, f.at.Add(-overlap), until, func(change scyllastate.Change) error {
+	take := func(change scyllastate.Change) error {
 		if f.seen[change] {
 			return nil
 		}
@@ -197,13 +221,15 @@ func (f *feed) poll(ctx context.Context) error {
 		f.seen[change] = true
 		f.markRead()
 		return nil
-	})
-	if err != nil {
-		return err
+	}
+	for _, read := range reads {
+		if err := f.source.Changes(ctx, read.from, read.until, take); err != nil {
+			return err
+		}
 	}
 	f.markRead()
-	f.at = until
-	maps.DeleteFunc(f.seen, func(c scyllastate.Change, _ bool) bool { return c.At.Before(until.Add(-2 * overlap)) })
+	f.at, f.settled = reads[len(reads)-1].until, settled
+	maps.DeleteFunc(f.seen, func(c scyllastate.Change, _ bool) bool { return c.At.Before(settled) })
 	if time.Since(f.saved) < saveInterval {
 		return nil
 	}
@@ -415,7 +441,8 @@ func (f *feed) apply(ctx context.Context, s step) error {
 // save stores the position before which every record has been delivered.
 func (f *feed) save() error {
 	f.saved = time.Now()
-	open := interval{f.at, f.at}
+	var open interval
+	open.include(f.settled.Add(overlap)) // a start reads the overlap again
 	f.mu.Lock()
 	for _, records := range f.pending {
 		for _, r := range records {

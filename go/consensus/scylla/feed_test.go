@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,6 +48,7 @@ type fakeCluster struct {
 	lease     error
 	kubo      func(context.Context, api.Pin, bool) error // runs before a delivery is counted
 	delivered []string
+	rowsRead  int
 }
 
 func withCluster(t *testing.T, test func(*fakeCluster)) {
@@ -72,6 +74,7 @@ func (c *fakeCluster) Changes(_ context.Context, from, until time.Time, each fun
 		if r.At.Before(from) || r.At.After(until) {
 			continue
 		}
+		c.locked(func() { c.rowsRead++ })
 		if err := each(r); err != nil {
 			return err
 		}
@@ -397,5 +400,42 @@ func TestARemovalIsDeliveredOnlyIfTheNextPinHoldsLess(t *testing.T) {
 		c.expect(time.Second, "-2")
 		c.addAs(2, direct)
 		c.expect(2*time.Minute, "+2")
+	})
+}
+
+func TestEachRecordIsReadAFewTimesOnly(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		const pins = 500
+		for n := range pins {
+			c.add(n)
+			time.Sleep(20 * time.Millisecond)
+		}
+		time.Sleep(2 * time.Minute)
+		c.locked(func() {
+			if len(c.delivered) != pins || c.rowsRead > 7*pins {
+				t.Errorf("%d rows were read for %d deliveries of %d pins", c.rowsRead, len(c.delivered), pins)
+			}
+		})
+	})
+}
+
+func TestARecordMayArriveAsLateAsTheOverlap(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		random := rand.New(rand.NewPCG(1, 1))
+		for n := range 200 {
+			delay := time.Duration(random.Int64N(int64(overlap)))
+			time.Sleep(time.Duration(random.Int64N(int64(saveInterval))))
+			c.locked(func() { c.announce(n, true, -delay) })
+			within := overlap + settleInterval + 2*pollInterval - delay
+			if delay < usualDelay {
+				within = pollInterval
+			}
+			if n%3 == 0 {
+				c.stop(n%2 == 0)
+				c.start()
+				within = overlap + settleInterval + 2*pollInterval
+			}
+			c.expect(within, fmt.Sprint("-", n))
+		}
 	})
 }
