@@ -20,12 +20,13 @@ def route_tables():
     return (folder / "ic_routes.c").read_text() + (folder / "proxy_routes.c").read_text()
 
 
-def isolate():
-    """Runs this program again in a network namespace that has only a loopback interface."""
+def isolate(stock=True):
+    """Runs this program again in a network namespace that has only a loopback interface.  With `stock`, it
+    first builds the programs of ipfs-cluster."""
     if "PINFOLD_TEST_ISOLATED" in os.environ:
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         return
-    for tool in (TOOL, servers.KUBO_TOOL):  # downloads need the network
+    for tool in [TOOL] * stock + [servers.KUBO_TOOL]:  # downloads need the network
         subprocess.run([tool, "install"], check=True, stdout=subprocess.DEVNULL)
     os.environ["PINFOLD_TEST_ISOLATED"] = "1"
     as_root = [] if os.geteuid() == 0 else ["--map-root-user"]

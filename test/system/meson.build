@@ -256,6 +256,9 @@ foreach name, t : {
   'go_faults': ['go_peer_test.py', ['Faults'], ['once', 'full']],
   'go_commands': ['go_peer_test.py', ['Commands'], ['once', 'full']],
   'go_requests': ['go_peer_test.py', ['Requests'], ['once', 'full']],
+  'go_move': ['go_switch_test.py', ['Move'], ['once', 'more']],
+  'go_move_previous': ['go_switch_test.py', ['MoveBesideThePreviousRelease'], ['once', 'full']],
+  'go_state_section': ['go_switch_test.py', ['StateSection'], ['once', 'full']],
   'ipfs_cluster_ctl': ['ipfs_cluster_ctl_test.py', ['Ctl'], ['once', 'full']],
 }
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],

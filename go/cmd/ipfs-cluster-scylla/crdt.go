@@ -7,6 +7,7 @@ import (
 	"io"
 
 	ipfslite "github.com/hsanjuan/ipfs-lite"
+	"github.com/ipfs-cluster/ipfs-cluster/cmdutils"
 	"github.com/ipfs-cluster/ipfs-cluster/consensus/crdt"
 	"github.com/ipfs/go-datastore"
 	"github.com/ipfs/go-datastore/namespace"
@@ -24,34 +25,45 @@ func withCrdt(run func(context.Context, *dscrdt.Datastore, *cli.Context) error) 
 		if s.scylla != nil || s.GetConsensus() != "crdt" {
 			return fmt.Errorf("%s does not use the crdt consensus", f)
 		}
-		manager, err := f.local(s)
-		if err != nil {
+		if err := f.lock(); err != nil {
 			return err
 		}
-		store, err := manager.GetStore()
-		if err != nil {
-			return err
-		}
-		defer store.Close()
-		batching, ok := store.(datastore.Batching)
-		if !ok {
-			return errors.New("the datastore does not support batches")
-		}
-		root := datastore.NewKey(s.Configs().Crdt.DatastoreNamespace)
-		blocks := namespace.Wrap(batching, root.ChildString(crdt.BlocksNs))
-		dag, err := ipfslite.New(ctx, blocks, nil, nil, nil, &ipfslite.Config{Offline: true})
-		if err != nil {
-			return err
-		}
-		options := dscrdt.DefaultOptions()
-		options.RepairInterval = 0
-		set, err := dscrdt.New(batching, root, dag, nil, options)
-		if err != nil {
-			return err
-		}
-		defer set.Close()
-		return run(ctx, set, c)
+		return s.useCrdt(ctx, func(set *dscrdt.Datastore) error { return run(ctx, set, c) })
 	}
+}
+
+// useCrdt opens the CRDT datastore for the time of one call. Unlike ipfs-cluster's offline state, it
+// leaves no goroutine behind that would use the closed datastore.
+func (s *settings) useCrdt(ctx context.Context, use func(*dscrdt.Datastore) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	manager, err := cmdutils.NewStateManagerWithHelper(s.ConfigHelper)
+	if err != nil {
+		return err
+	}
+	store, err := manager.GetStore()
+	if err != nil {
+		return err
+	}
+	defer store.Close()
+	batching, ok := store.(datastore.Batching)
+	if !ok {
+		return errors.New("the datastore does not support batches")
+	}
+	root := datastore.NewKey(s.Configs().Crdt.DatastoreNamespace)
+	blocks := namespace.Wrap(batching, root.ChildString(crdt.BlocksNs))
+	dag, err := ipfslite.New(ctx, blocks, nil, nil, nil, &ipfslite.Config{Offline: true})
+	if err != nil {
+		return err
+	}
+	options := dscrdt.DefaultOptions()
+	options.RepairInterval = 0
+	set, err := dscrdt.New(batching, root, dag, nil, options)
+	if err != nil {
+		return err
+	}
+	defer set.Close()
+	return use(set)
 }
 
 func crdtInfo(ctx context.Context, set *dscrdt.Datastore, _ *cli.Context) error {

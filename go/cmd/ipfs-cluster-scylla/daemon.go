@@ -127,6 +127,9 @@ func daemon(ctx context.Context, f folder, flags *cli.Context) error {
 	if err := f.lock(); err != nil {
 		return err
 	}
+	if !must(s.followStateSection(ctx)) {
+		return s.errPinsLeftBehind()
+	}
 	s.applyFlags(flags, ipfscluster.PeersFromMultiaddrs(seeds))
 	// The components outlive the signal until Shutdown.
 	c, running := s.Configs(), must(tag.New(context.WithoutCancel(ctx), tag.Upsert(observations.HostKey, s.Identity().ID.String())))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,21 +23,45 @@ func (f folder) path(name string) string { return filepath.Join(string(f), name)
 // settings is a loaded folder.
 type settings struct {
 	*cmdutils.ConfigHelper
-	scylla *scylla.Config // nil with crdt or raft
+	scylla    *scylla.Config // nil with crdt or raft
+	requested *scylla.Config // by the state section; nil if that is missing or ignored
 }
 
 func (f folder) load() (*settings, error) {
-	s := &settings{cmdutils.NewConfigHelper(f.path("service.json"), f.path("identity.json"), "", ""), &scylla.Config{}}
+	helper := cmdutils.NewConfigHelper(f.path("service.json"), f.path("identity.json"), "", "")
+	s := &settings{ConfigHelper: helper, scylla: &scylla.Config{}}
 	s.Manager().RegisterComponent(config.Consensus, s.scylla)
-	if err := s.LoadFromDisk(); err != nil {
+	err := s.LoadFromDisk()
+	if err == nil {
+		if !s.has(config.Consensus, s.scylla) {
+			s.scylla = nil
+		}
+		err = f.loadStateSection(s)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("cannot load the configuration in %s: %w", f, err)
 	}
-	if !s.Manager().IsLoadedFromJSON(config.Consensus, "scylla") {
-		if s.scylla = nil; s.GetConsensus() == "" {
-			return nil, fmt.Errorf("%s needs exactly one consensus: scylla, crdt or raft", f.path("service.json"))
-		}
+	hasLocal := s.has(config.Consensus, s.Configs().Crdt) || s.has(config.Consensus, s.Configs().Raft)
+	if s.scylla == nil && !hasLocal {
+		s.scylla = s.requested
+	}
+	if s.scylla == nil && s.GetConsensus() == "" {
+		return nil, fmt.Errorf("%s needs exactly one consensus: scylla, crdt or raft", f.path("service.json"))
 	}
 	return s, nil
+}
+
+// loadCurrent is load for the commands that act on the pinset which the peer has now.
+func (f folder) loadCurrent(ctx context.Context) (*settings, error) {
+	s, err := f.load()
+	if err != nil {
+		return nil, err
+	}
+	followed, err := s.followStateSection(ctx)
+	if err == nil && !followed {
+		warn("this command uses the peer's %s pins, which have not been migrated to ScyllaDB", s.GetConsensus())
+	}
+	return s, err
 }
 
 var errLocked = errors.New("stop the peer that uses it")
@@ -56,34 +81,45 @@ func (f folder) lock() error {
 	return nil
 }
 
-// useScylla replaces the consensus section of service.json.
-func (f folder) useScylla(cfg *scylla.Config) error {
-	var file map[string]any
+// sectionsToKeep returns the sections of service.json, except for a state section that selects ScyllaDB.
+func (f folder) sectionsToKeep() (sections map[string]json.RawMessage, err error) {
+	var section stateSection
 	raw, err := os.ReadFile(f.path("service.json"))
+	if err == nil {
+		err = errors.Join(json.Unmarshal(raw, &sections), json.Unmarshal(raw, &section))
+	}
+	if err == nil && section.database() != nil {
+		delete(sections, "state")
+		delete(sections, "scylladb")
+	}
+	return sections, err
+}
+
+func (f folder) writeSections(name string, sections map[string]json.RawMessage) error {
+	raw, err := config.DefaultJSONMarshal(sections)
 	if err != nil {
 		return err
 	}
-	var sections map[string]json.RawMessage
-	if err = json.Unmarshal(raw, &sections); err != nil {
+	if err = os.WriteFile(f.path(name+".new"), raw, 0o600); err != nil {
+		return err
+	}
+	return os.Rename(f.path(name+".new"), f.path(name))
+}
+
+// useScylla replaces the consensus and state sections of service.json.
+func (f folder) useScylla(cfg *scylla.Config) error {
+	sections, err := f.sectionsToKeep()
+	if err != nil {
 		return err
 	}
 	section, err := cfg.ToJSON()
 	if err != nil {
 		return err
 	}
-	file = map[string]any{"consensus": map[string]json.RawMessage{"scylla": section}}
-	for name, value := range sections {
-		if name != "consensus" {
-			file[name] = value
-		}
-	}
-	if raw, err = config.DefaultJSONMarshal(file); err != nil {
+	if sections["consensus"], err = json.Marshal(map[string]json.RawMessage{"scylla": section}); err != nil {
 		return err
 	}
-	if err = os.WriteFile(f.path("service.json.new"), raw, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(f.path("service.json.new"), f.path("service.json"))
+	return f.writeSections("service.json", sections)
 }
 
 // readScyllaConfig returns the defaults if path is empty.

@@ -25,6 +25,10 @@ const programName = "ipfs-cluster-scylla"
 // usageError ends the program with status 2. Every other error ends it with status 1.
 type usageError struct{ error }
 
+func warn(format string, args ...any) {
+	fmt.Fprintf(os.Stderr, "%s: warning: %s\n", programName, fmt.Sprintf(format, args...))
+}
+
 type action func(context.Context, folder, *cli.Context) error
 
 func (run action) bind(ctx context.Context) cli.ActionFunc {
@@ -81,7 +85,7 @@ func commands(ctx context.Context) []cli.Command {
 				force),
 			command("cleanup", "", "Remove this peer's consensus data; with scylla the pinset stays", cleanup, force),
 			command("migrate", "", "Switch a crdt or raft peer to scylla", migrate,
-				database,
+				cli.StringFlag{Name: database.Name, Usage: database.Usage + " (default: the state section of service.json)"},
 				cli.BoolFlag{Name: "dry-run", Usage: "only list the pins that would be refused or removed; the peer may be running"},
 				cli.BoolFlag{Name: "config-only", Usage: "copy no pins, because another peer already did"},
 				cli.BoolFlag{Name: "resume", Usage: "add to the pins that the database already holds"},

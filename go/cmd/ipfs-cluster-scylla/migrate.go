@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/api/rest"
@@ -44,14 +43,10 @@ func migrate(ctx context.Context, f folder, c *cli.Context) error {
 			return usageError{fmt.Errorf("--%s cannot be combined with --%s", pair[0], pair[1])}
 		}
 	}
-	if c.String("scylla-config") == "" && (m.replace || !c.Bool("dry-run")) {
-		return errors.New("state migrate needs --scylla-config FILE")
-	}
 	cfg, err := readScyllaConfig(c.String("scylla-config"))
 	if err != nil {
 		return err
 	}
-	m.database = &cfg.Config
 	s, err := f.load()
 	switch {
 	case err != nil:
@@ -60,7 +55,14 @@ func migrate(ctx context.Context, f folder, c *cli.Context) error {
 		return fmt.Errorf("%s already uses scylla", f)
 	case s.Manager().Source != "":
 		return fmt.Errorf("%s loads its configuration from %s; save that as service.json first", f, s.Manager().Source)
-	case c.Bool("dry-run"):
+	case c.String("scylla-config") != "":
+	case s.requested != nil:
+		cfg = s.requested
+	case m.replace || !c.Bool("dry-run"):
+		return errors.New("state migrate needs --scylla-config FILE, or a state section in service.json")
+	}
+	m.database = &cfg.Config
+	if c.Bool("dry-run") {
 		return m.dryRun(ctx, f, s)
 	}
 	manager, err := f.local(s)
@@ -70,12 +72,10 @@ func migrate(ctx context.Context, f folder, c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if crdt := s.Configs().Crdt; s.GetConsensus() == "crdt" && !crdt.TrustAll {
-		cfg.TrustedPeers = api.PeersToStrings(crdt.TrustedPeers)
-	}
-	old, err := os.ReadFile(f.path("service.json"))
+	s.carryTrust(cfg)
+	old, err := f.sectionsToKeep() // the way back
 	if err == nil {
-		err = os.WriteFile(f.path("service.json."+s.GetConsensus()), old, 0o600)
+		err = f.writeSections("service.json."+s.GetConsensus(), old)
 	}
 	if err == nil {
 		err = scylla.FollowFromNow(string(f))

@@ -31,7 +31,7 @@ func (f folder) local(s *settings) (cmdutils.StateManager, error) {
 
 // withState calls shared or local, whichever matches the consensus of the folder.
 func (f folder) withState(ctx context.Context, shared func(*scyllastate.ScyllaState) error, local func(cmdutils.StateManager) error) error {
-	s, err := f.load()
+	s, err := f.loadCurrent(ctx)
 	if err != nil {
 		return err
 	}
@@ -178,8 +178,8 @@ func importPins(ctx context.Context, f folder, c *cli.Context) error {
 	})
 }
 
-func cleanup(_ context.Context, f folder, c *cli.Context) error {
-	s, err := f.load()
+func cleanup(ctx context.Context, f folder, c *cli.Context) error {
+	s, err := f.loadCurrent(ctx)
 	if err != nil {
 		return err
 	}

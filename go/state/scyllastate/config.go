@@ -78,8 +78,13 @@ func (c *Config) LoadJSON(raw []byte) error {
 	if err := json.Unmarshal(raw, &object); err != nil {
 		return fmt.Errorf("scylladb configuration: %w", err)
 	}
-	if kind, ok := object["datastore"]; ok && object["scylladb"] != nil && string(kind) != `"scylladb"` {
-		return fmt.Errorf(`state.datastore is %s; expected "scylladb"`, kind)
+	// At the top of a service.json, datastore is an object of ipfs-cluster.
+	var kind string
+	if json.Unmarshal(object["datastore"], &kind) == nil {
+		if !strings.EqualFold(kind, "scylladb") {
+			return fmt.Errorf(`state.datastore is %q; expected "scylladb"`, kind)
+		}
+		delete(object, "datastore")
 	}
 	for _, key := range []string{"scylladb", "state"} {
 		if inner, ok := object[key]; ok {

@@ -166,7 +166,8 @@ func TestToAndFromDsstate(t *testing.T) {
 
 func TestConfig(t *testing.T) {
 	inner := `"scylladb": {"hosts": ["db"], "timeout": "5s", "username": "u", "password": "hunter2", "num_conns": 7, "tls_enabled": true}`
-	for _, text := range []string{`{` + inner + `}`, `{"state": {"datastore": "scylladb", ` + inner + `}}`} {
+	for _, text := range []string{`{` + inner + `}`, `{"state": {"datastore": "scylladb", ` + inner + `}}`,
+		`{"datastore": {"pebble": {}}, ` + inner + `}`} {
 		var cfg Config
 		check(t, cfg.LoadJSON([]byte(text)))
 		shown, _ := cfg.ToDisplayJSON()

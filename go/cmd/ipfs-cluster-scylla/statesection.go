@@ -1,0 +1,176 @@
+package main
+
+// A service.json selects ScyllaDB in consensus.scylla, or in its state section:
+//
+//	{"state": {"datastore": "scylladb", "scylladb": {...}}}  or  {"scylladb": {...}}
+//
+// ipfs-cluster ignores the state section, so a peer that has one may still hold CRDT or Raft pins.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/ipfs-cluster/ipfs-cluster/api"
+	"github.com/ipfs-cluster/ipfs-cluster/cmdutils"
+	"github.com/ipfs-cluster/ipfs-cluster/consensus/raft"
+	"github.com/ipfs-cluster/ipfs-cluster/state"
+	"github.com/ipfs/go-datastore/query"
+	dscrdt "github.com/ipfs/go-ds-crdt"
+
+	"pinfold/go/consensus/scylla"
+	"pinfold/go/state/scyllastate"
+)
+
+const sourceTimeout = time.Minute
+
+// stateSection holds the parts of a service.json that make up its state section.
+type stateSection struct {
+	State struct {
+		Datastore json.RawMessage `json:"datastore"`
+		ScyllaDB  json.RawMessage `json:"scylladb"`
+	} `json:"state"`
+	ScyllaDB json.RawMessage `json:"scylladb"`
+}
+
+// namesOtherDatastore reports whether state.datastore is set to anything but ScyllaDB.
+func (s stateSection) namesOtherDatastore() bool {
+	return s.State.Datastore != nil && !strings.EqualFold(string(s.State.Datastore), `"scylladb"`)
+}
+
+// database returns the settings of the database, or nil if the section does not select ScyllaDB.
+func (s stateSection) database() json.RawMessage {
+	switch {
+	case s.namesOtherDatastore():
+		return nil
+	case s.State.ScyllaDB != nil:
+		return s.State.ScyllaDB
+	case s.ScyllaDB == nil && s.State.Datastore != nil:
+		return json.RawMessage("{}")
+	}
+	return s.ScyllaDB
+}
+
+// readStateSection reads service.json, or the URL that it names as its source.
+func (f folder) readStateSection(source string) (section stateSection, err error) {
+	var raw []byte
+	if source == "" {
+		raw, err = os.ReadFile(f.path("service.json"))
+	} else {
+		raw, err = download(source)
+	}
+	if err == nil {
+		err = json.Unmarshal(raw, &section)
+	}
+	return section, err
+}
+
+func download(url string) ([]byte, error) {
+	response, err := (&http.Client{Timeout: sourceTimeout}).Get(url)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode/100 != 2 {
+		return nil, fmt.Errorf("%s: %s", url, response.Status)
+	}
+	return io.ReadAll(response.Body)
+}
+
+// loadStateSection sets s.requested if the section selects ScyllaDB and consensus.scylla is missing.
+func (f folder) loadStateSection(s *settings) error {
+	section, err := f.readStateSection(s.Manager().Source)
+	switch {
+	case err != nil:
+		return err
+	case section.namesOtherDatastore():
+		warn(`state.datastore is %s and not "scylladb", so the state section of service.json is ignored`, section.State.Datastore)
+		return nil
+	case section.database() == nil:
+		return nil
+	case s.scylla != nil:
+		warn("service.json has consensus.scylla, so its state section is ignored")
+		return nil
+	}
+	cfg, err := readScyllaConfig("")
+	if err != nil {
+		return err
+	}
+	cfg.SetBaseDir(string(f))
+	s.carryTrust(cfg)
+	s.requested = cfg
+	return cfg.Config.LoadJSON(section.database())
+}
+
+// carryTrust makes cfg trust the peers that the crdt section trusts. Raft peers trust each other.
+func (s *settings) carryTrust(cfg *scylla.Config) {
+	if crdt := s.Configs().Crdt; s.GetConsensus() == "crdt" && !crdt.TrustAll {
+		cfg.TrustedPeers = api.PeersToStrings(crdt.TrustedPeers)
+	}
+}
+
+// followStateSection switches s to the requested database. It reports false, and changes nothing, if
+// that would leave CRDT or Raft pins behind.
+func (s *settings) followStateSection(ctx context.Context) (bool, error) {
+	if s.scylla != nil || s.requested == nil {
+		return true, nil
+	}
+	hasPins := s.hasRaftPins
+	if s.GetConsensus() == "crdt" {
+		hasPins = s.hasCrdtPins
+	}
+	found, err := hasPins(ctx)
+	if err != nil {
+		return false, fmt.Errorf("cannot check whether this peer has %s pins; stop it if it is running: %w", s.GetConsensus(), err)
+	}
+	if !found {
+		s.scylla = s.requested
+	}
+	return !found, nil
+}
+
+func (s *settings) hasCrdtPins(ctx context.Context) (found bool, err error) {
+	err = s.useCrdt(ctx, func(set *dscrdt.Datastore) error {
+		results, err := set.Query(ctx, query.Query{KeysOnly: true})
+		if err != nil {
+			return err
+		}
+		var first query.Result
+		first, found = results.NextSync()
+		return errors.Join(first.Error, results.Close())
+	})
+	return found, err
+}
+
+func (s *settings) hasRaftPins(ctx context.Context) (bool, error) {
+	_, hasSnapshot, err := raft.LastStateRaw(s.Configs().Raft)
+	if err != nil {
+		return false, err
+	}
+	if !hasSnapshot { // a peer that was killed has its pins only in its log
+		_, err := os.Stat(filepath.Join(s.Configs().Raft.GetDataFolder(), "raft.db"))
+		return err == nil, nil
+	}
+	manager, err := cmdutils.NewStateManagerWithHelper(s.ConfigHelper)
+	if err != nil {
+		return false, err
+	}
+	found := false
+	err = withOfflineState(manager, func(st state.ReadOnly) error {
+		return scyllastate.Each(ctx, st, func(api.Pin) error { found = true; return nil })
+	})
+	return found, err
+}
+
+func (s *settings) errPinsLeftBehind() error {
+	return fmt.Errorf("service.json selects ScyllaDB in its state section, but this peer still has %[1]s pins. "+
+		"Move them with `%[2]s state migrate` (add --config-only if another peer has copied them), "+
+		"or remove the state section to keep using %[1]s", s.GetConsensus(), programName)
+}

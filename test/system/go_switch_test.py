@@ -1,0 +1,232 @@
+"""An ipfs-cluster switches to ScyllaDB by its configuration, and moves on to Pinfold."""
+
+import functools
+import http.server
+import json
+import os
+import subprocess
+import sys
+import threading
+
+import ipfs_cluster
+import servers
+from go_peer_test import PROGRAM, Peer, Simulated, adopt, database, pin_lines, store_options
+from servers import until
+
+
+def select_scylla(peer, db):
+    with peer.config() as config:
+        config["state"] = {"datastore": "scylladb", "scylladb": db}
+
+
+def pin(peer, cid):
+    assert servers.ask(peer.port, "POST", f"/pins/{cid}").status == 200
+
+
+def listed(peer):
+    return {line["cid"] for line in servers.ask(peer.port, "GET", "/allocations").lines}
+
+
+class StateSection(Simulated):
+    def check_uses_the_database(self, peer):
+        cid, before = self.content(peer.dir.name), self.scylla.count("write pins_by_cid")
+        peer.run()
+        pin(peer, cid)
+        self.assertEqual(self.scylla.count("write pins_by_cid"), before + 1)
+        self.await_pinned(cid)
+        self.assertIn(cid, peer.exported())
+        peer.stop()
+
+    def test_each_shape_selects_the_database(self):
+        state = {"datastore": "scylladb", "scylladb": self.db}
+        for name, consensus, sections in (
+            ("crdt", "crdt", {"state": state}),
+            ("raft", "raft", {"state": state}),
+            ("top", "crdt", {"scylladb": self.db}),
+            ("alone", "crdt", {"state": state, "consensus": {}}),
+        ):
+            with self.subTest(name):
+                peer = self.peer(name, migrated=False, consensus=consensus)
+                with peer.config() as config:
+                    config |= sections
+                self.check_uses_the_database(peer)
+
+    def test_a_remote_configuration_selects_it_too(self):
+        peer = self.peer(migrated=False)
+        select_scylla(peer, self.db)
+        (peer.dir / "service.json").rename(self.home / "remote.json")
+        handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=self.home)
+        with http.server.HTTPServer(("127.0.0.1", 0), handler) as web:
+            threading.Thread(target=web.serve_forever).start()
+            try:
+                source = f"http://127.0.0.1:{web.server_port}/remote.json"
+                (peer.dir / "service.json").write_text(json.dumps({"source": source}))
+                self.check_uses_the_database(peer)
+            finally:
+                web.shutdown()
+
+    def test_the_trusted_peers_of_crdt_still_apply(self):
+        strict, trusting = (self.peer(name, migrated=False) for name in ("strict", "trusting"))
+        with strict.config() as config:
+            config["consensus"]["crdt"]["trusted_peers"] = [servers.peer_id("absent")]
+        for peer in strict, trusting:
+            select_scylla(peer, self.db)
+        trusting.run()
+        strict.run(trusting, flags=["--no-trust"])
+        until(lambda: trusting.metrics() == 2, "the peers see each other")
+
+        def refusals(peer):
+            peers = servers.ask(peer.port, "POST", "/ipfs/gc").json["peer_map"]
+            return {peer_id for peer_id, result in peers.items() if not result.get("error")} ^ {strict.id, trusting.id}
+
+        self.assertEqual((refusals(strict), refusals(trusting)), (set(), {strict.id}))
+
+    def test_a_peer_with_pins_refuses_to_start_until_it_is_migrated(self):
+        for consensus, flags in ("crdt", []), ("raft", ["--resume", "--scylla-config"]):
+            with self.subTest(consensus):
+                peer, cid = self.peer(consensus, migrated=False, consensus=consensus), self.content(consensus)
+                peer.must("state", "import", stdin=pin_lines(cid))
+                select_scylla(peer, self.db)
+                refusal = peer.must("daemon", code=1).stderr
+                self.assertRegex(refusal, f"still has {consensus} pins.*state migrate.*remove the state section")
+                self.assertEqual(set(peer.exported()), {cid})
+                file = [peer.dir / "service.json"] if flags else []
+                self.assertEqual(peer.must("state", "migrate", *flags, *file).stdout, "Copied 1 pins.\n")
+                peer.run()
+                self.assertIn(cid, listed(peer))
+                peer.stop()
+                self.assertNotIn("warning", (peer.dir / "log").read_text())
+
+                (peer.dir / f"service.json.{consensus}").rename(peer.dir / "service.json")
+                peer.run()
+                self.assertEqual(listed(peer), {cid})
+                peer.stop()
+
+    def test_a_killed_raft_peer_counts_as_having_pins(self):
+        peer = self.peer(migrated=False, consensus="raft")
+        peer.run()
+        pin(peer, self.content("logged"))
+        peer.process.kill()
+        peer.process.wait()
+        select_scylla(peer, self.db)
+        self.assertIn("still has raft pins", peer.must("daemon", code=1).stderr)
+
+    def test_a_section_that_is_not_used_draws_a_warning(self):
+        both, misspelled = self.peer("both"), self.peer("misspelled", migrated=False)
+        select_scylla(both, {"port": 70000})
+        self.check_uses_the_database(both)
+        self.assertIn("has consensus.scylla, so its state section is ignored", (both.dir / "log").read_text())
+        with misspelled.config() as config:
+            config["state"] = {"datastore": "scylla", "scylladb": self.db}
+        self.assertIn('state.datastore is "scylla" and not "scylladb"', misspelled.must("state", "export").stderr)
+
+    def test_an_invalid_section_names_the_option(self):
+        peer = self.peer(migrated=False)
+        select_scylla(peer, self.db | {"port": 70000})
+        self.assertIn("port", peer.must("daemon", code=1).stderr)
+
+
+class OwnPeer(Peer):
+    """A peer that needs no build of ipfs-cluster-service."""
+
+    def service(self, *args, stdin=None):
+        return self.must(*args, stdin=stdin).stdout
+
+    def start(self, *others):
+        self.run(*others)
+
+
+class Move(servers.Story):
+    """The steps of the manual, on real Cassandra and Kubo."""
+
+    PEER, N_PEERS = OwnPeer, 2
+
+    def first_programs(self):
+        """The command of each peer after the move."""
+        return [self.PEER.program] * self.N_PEERS
+
+    def switch(self, peers, db):
+        for i, peer in enumerate(peers):
+            select_scylla(peer, db)
+            peer.must("state", "migrate", *["--config-only"] * (i > 0))
+
+    def test_from_crdt_through_scylla_to_pinfold(self):
+        db, kubos = database(self), servers.Kubos(self.dir, self.N_PEERS).nodes
+        peers = [self.PEER(self.dir / f"peer{i}", kubo) for i, kubo in enumerate(kubos)]
+        old, new, gone, late = (kubos[0].add(os.urandom(16), pin=False) for _ in range(4))
+
+        def await_pins(nodes, *cids):
+            until(lambda: all(node.pins() & {old, new, gone, late} == set(cids) for node in nodes), f"{cids} are held")
+
+        for i, peer in enumerate(peers):
+            peer.start(*peers[:i][:1])
+        until(lambda: all(peer.metrics() == len(peers) for peer in peers), "the peers see each other")
+        for cid in old, gone:
+            pin(peers[0], cid)
+        await_pins(kubos, old, gone)
+        for peer, program in zip(peers, self.first_programs(), strict=True):
+            peer.stop()
+            peer.program = program
+        self.switch(peers, db)
+        for i, peer in enumerate(peers):
+            peer.run(*peers[:i])
+            self.assertEqual(servers.ask(peer.port, "GET", "/id").json["id"], peer.id)
+        pin(peers[-1], new)
+        await_pins(kubos, old, gone, new)
+        self.assertEqual(servers.ask(peers[0].port, "DELETE", f"/pins/{gone}").status, 200)
+        await_pins(kubos, old, new)
+        peers[-1].process.kill()
+        pin(peers[0], late)
+        await_pins(kubos[:-1], old, new, late)
+        self.assertEqual(listed(peers[0]), {old, new, late})
+        for peer in peers:
+            peer.stop()
+        self.move_on(db, kubos, {old, new, late})
+
+    def move_on(self, db, kubos, cids):
+        def received():
+            return [json.loads(kubo.ipfs("bitswap", "stat", "--enc=json"))["BlocksReceived"] for kubo in kubos]
+
+        urls, before = [kubo.url for kubo in kubos], received()
+        pinfold = servers.Pinfold(self.dir, urls, **store_options(db))
+        store = [f"--{name.replace('_', '-')}={value}" for name, value in store_options(db).items()]
+        pinfold.cli("store", "check", *store, "--data", str(pinfold.dir), key=False, PINFOLD_SERVER=None)
+        self.assertIn(f"Adopted {len(cids)} pins", adopt(pinfold, db, urls).stdout)
+        pinfold.start()
+        until(lambda: all(kubo.pins() >= cids for kubo in kubos), "the lost peer's node has caught up")
+        until(lambda: {r["pin"]["cid"] for r in pinfold.ask("GET", "/pins").json["results"]} == cids, "all are pinned")
+        pinfold.cli("migrate", "finish")
+        until(lambda: pinfold.ask("POST", "/v1/store/check", {}).json["wrong"] == 0, "the store is sound")
+        pinfold.cli("store", "check")
+        self.assertEqual(received()[:-1], before[:-1])
+        self.assertLessEqual(received()[-1] - before[-1], len(kubos) - 1)  # one new block, from each of the others
+        pinfold.stop()
+
+
+def previous_peer():
+    command = [servers.ROOT / "tools/previous-release", "--peer", "30357931"]
+    return [subprocess.check_output(command, text=True).strip()]
+
+
+class MoveBesideThePreviousRelease(Move):
+    """Stock peers at first.  Then peers of 0.5.0 write the keyspace, beside a new one."""
+
+    PEER, N_PEERS = Peer, 3
+
+    def first_programs(self):
+        return [previous_peer(), [PROGRAM], previous_peer()]
+
+    def switch(self, peers, db):
+        for i, peer in enumerate(peers):
+            peer.migrate(db, *["--config-only"] * (i > 0))
+
+
+if __name__ == "__main__":
+    short = sys.argv[1:] == ["Move"]
+    if "PINFOLD_TEST_ISOLATED" not in os.environ:  # downloads need the network
+        subprocess.run([servers.ROOT / "tools/cassandra", "install"], check=True)
+        subprocess.run(["make", "-C", servers.ROOT, "go"], check=True)
+        if not short and sys.argv[1:2] != ["StateSection"]:
+            previous_peer()
+    ipfs_cluster.isolate(stock=not short)
+    servers.main()
