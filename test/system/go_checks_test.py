@@ -19,6 +19,22 @@ class Checks(servers.Story):
         """Without the race detector, for which all of ipfs-cluster would have to be compiled again."""
         self.assertEqual(subprocess.run([GO, "check", "-count=1", "./consensus/..."]).returncode, 0)
 
+    def test_a_program_finds_the_installed_library_through_pkg_config(self) -> None:
+        """The flags of cgo alone, because all of ipfs-cluster would have to be compiled again."""
+        prefix, program = self.dir / "prefix", self.dir / "program"
+        subprocess.run([servers.ROOT / "tools/install", prefix], check=True, stdout=subprocess.DEVNULL)
+        source = (servers.ROOT / "go/state/scyllastate/call.go").read_text()
+        flags = "".join(f"// {line}\n" for line in source.splitlines() if line.startswith("#cgo"))
+        program.mkdir()
+        (program / "go.mod").write_text("module program\n")
+        (program / "main.go").write_text(
+            f'package main\n\n{flags}// #include <pinfold.h>\nimport "C"\n\n'
+            "func main() { C.pinfold_call_free(C.pinfold_call_new()) }\n"
+        )
+        go = subprocess.check_output([servers.ROOT / "tools/kubo", "go"], text=True).strip()
+        env = os.environ | {"PKG_CONFIG_PATH": f"{prefix}/lib/pkgconfig", "LD_LIBRARY_PATH": f"{prefix}/lib"}
+        self.assertEqual(subprocess.run([go, "run", "-trimpath", "."], cwd=program, env=env).returncode, 0)
+
     def test_vet_works_after_the_clone_that_filled_the_cache_is_gone(self) -> None:
         first, second = self.dir / "first", self.dir / "second"
         (first / "go").mkdir(parents=True)

@@ -351,7 +351,7 @@ if meson.project_build_root() == meson.project_source_root() / 'build' # where t
   test('quick_start', find_program('quick_start_test.py'), args: meson.project_source_root(),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 1500)
   test('system/go_checks', find_program('python3'), args: files('go_checks_test.py'),
-    depends: libpinfold, env: servers_env, suite: ['system', 'once'], timeout: 900)
+    depends: [pinfold, libpinfold, libpinfold_static], env: servers_env, suite: ['system', 'once'], timeout: 900)
   test('system/install', find_program('python3'), args: files('install_test.py'),
     depends: [pinfold, libpinfold_static], env: servers_env, suite: 'system', timeout: 300)
 endif

@@ -1,7 +1,7 @@
 package scyllastate
 
 /*
-#cgo LDFLAGS: -lpinfold
+#cgo pkg-config: pinfold
 #include <pinfold.h>
 #include <stdlib.h>
 extern int goBytes(void *, void *, size_t);
