@@ -6,12 +6,21 @@
 
 #include "base/alloc.h"
 
+/* Most CIDs wait with one hint, which takes far less memory in this form than as a message. */
+struct first_hint {
+	int64_t due_at;
+	uint8_t cause;
+	bool checked;
+	bool is_present;
+};
+
 struct waiting_cid {
 	struct slice cid; /* first, so that a slice serves as a search key; points to `bytes` */
 	TAILQ_ENTRY(waiting_cid) link;
 	struct owner_turn *owner;
-	struct message_list messages;
-	size_t n_messages;
+	struct first_hint hint;
+	struct message_list messages; /* after `hint` */
+	size_t n_messages;            /* with `hint` */
 	uint8_t bytes[];
 };
 
@@ -70,11 +79,19 @@ static struct waiting_cid *add_cid(struct cid_queue *q, const struct bus_msg *ms
 void cid_queue_add(struct cid_queue *q, const struct bus_msg *msg)
 {
 	struct waiting_cid *w = find(q, msg->cid);
-	struct message *m = message_new(msg);
 
 	if (!w)
 		w = add_cid(q, msg);
-	STAILQ_INSERT_TAIL(&w->messages, m, link);
+	if (w->n_messages == 0 && msg->topic == BUS_PIN_REQUEST) {
+		w->hint = (struct first_hint){ .due_at = msg->due_at,
+					       .cause = msg->cause,
+					       .checked = msg->checked,
+					       .is_present = true };
+	} else {
+		struct message *m = message_new(msg);
+
+		STAILQ_INSERT_TAIL(&w->messages, m, link);
+	}
 	w->n_messages++;
 	w->owner->n_messages++;
 }
@@ -101,6 +118,16 @@ static size_t release(struct cid_queue *q, struct waiting_cid *w, struct message
 	struct owner_turn *owner = w->owner;
 	const size_t n = w->n_messages;
 
+	if (w->hint.is_present) {
+		struct message *m = message_new(&(struct bus_msg){ .topic = BUS_PIN_REQUEST,
+								   .cid = w->cid,
+								   .owner = map_key(owner),
+								   .due_at = w->hint.due_at,
+								   .cause = w->hint.cause,
+								   .checked = w->hint.checked });
+
+		STAILQ_INSERT_TAIL(out, m, link);
+	}
 	STAILQ_CONCAT(out, &w->messages);
 	tdelete(w, &q->cids, compare_cids);
 	TAILQ_REMOVE(&owner->cids, w, link);

@@ -56,6 +56,28 @@ static void the_messages_of_a_cid_leave_together_and_later_ones_wait(void **stat
 	cid_queue_free(&q);
 }
 
+static void every_hint_keeps_its_fields(void **state UNUSED)
+{
+	const struct bus_msg hints[] = {
+		{ .cid = SLICE_LIT("a"), .owner = SLICE_LIT("o"), .cause = 2, .checked = true },
+		{ .cid = SLICE_LIT("a"), .owner = SLICE_LIT("other"), .cause = 1 },
+	};
+	struct cid_queue q;
+
+	cid_queue_init(&q);
+	for (size_t i = 0; i < ARRAY_LEN(hints); i++)
+		cid_queue_add(&q, &hints[i]);
+	for (size_t i = 0; i < ARRAY_LEN(hints); i++) {
+		struct message *m = cid_queue_take(&q);
+
+		assert_true(slice_eq(m->msg.owner, hints[i].owner));
+		assert_int_equal(m->msg.cause, hints[i].cause);
+		assert_int_equal(m->msg.checked, hints[i].checked);
+		xfree(m);
+	}
+	cid_queue_free(&q);
+}
+
 static void a_cid_can_be_taken_ahead_of_its_turn(void **state UNUSED)
 {
 	struct message_list taken = STAILQ_HEAD_INITIALIZER(taken);
@@ -80,7 +102,9 @@ static void a_cid_can_be_taken_ahead_of_its_turn(void **state UNUSED)
 
 static void only_the_newest_report_of_a_copy_waits(void **state UNUSED)
 {
-	struct bus_msg report = { .cid = SLICE_LIT("a"), .peer_no = 1, .copy = { .stamp = 5 } };
+	struct bus_msg report = {
+		.topic = BUS_PIN_STATUS, .cid = SLICE_LIT("a"), .peer_no = 1, .copy = { .stamp = 5 }
+	};
 	struct cid_queue q;
 	struct message *m;
 
@@ -159,6 +183,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(owners_take_turns),
 		cmocka_unit_test(the_messages_of_a_cid_leave_together_and_later_ones_wait),
+		cmocka_unit_test(every_hint_keeps_its_fields),
 		cmocka_unit_test(a_cid_can_be_taken_ahead_of_its_turn),
 		cmocka_unit_test(only_the_newest_report_of_a_copy_waits),
 		cmocka_unit_test(each_message_leaves_once_and_in_the_order_of_its_cid),
