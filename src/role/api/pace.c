@@ -20,6 +20,9 @@ struct pace {
 	void (*wake)(void *token);
 	pthread_mutex_t lock;
 	struct map owners;
+	uint64_t last_owner; /* a hash of the owner of the latest call */
+	int64_t last_call_us;
+	int64_t shared_until_us; /* until then several owners count as active */
 	struct source sources[PACE_HERE + 1];
 };
 
@@ -42,6 +45,7 @@ struct pace *pace_new(unsigned running_max, void (*wake)(void *token))
 	assert(running_max > 0);
 	pace->running_max = running_max;
 	pace->wake = wake;
+	pace->last_call_us = pace->shared_until_us = INT64_MIN;
 	pthread_mutex_init(&pace->lock, NULL);
 	return pace;
 }
@@ -74,11 +78,27 @@ static void start(struct pace_turn *turn)
 	turn->runs = true;
 }
 
+/* Every call that runs lengthens the database's queue, in which the calls of other owners wait too. */
+static unsigned share_of(const struct pace *pace, int64_t now_us)
+{
+	return pace->running_max - (now_us < pace->shared_until_us ? pace->running_max / 3 : 0);
+}
+
+static void note_caller(struct pace *pace, struct slice owner, int64_t now_us)
+{
+	const uint64_t hash = slice_hash(owner);
+
+	if (hash != pace->last_owner && now_us < pace->last_call_us + PACE_SHARED_US)
+		pace->shared_until_us = now_us + PACE_SHARED_US;
+	pace->last_owner = hash;
+	pace->last_call_us = now_us;
+}
+
 static void start_queued(struct pace *pace, struct paced_owner *owner, int64_t now_us)
 {
 	const bool behind = !TAILQ_EMPTY(&owner->queued) && is_behind(pace, map_key(owner), now_us);
 
-	while (!TAILQ_EMPTY(&owner->queued) && owner->running < pace->running_max) {
+	while (!TAILQ_EMPTY(&owner->queued) && owner->running < share_of(pace, now_us)) {
 		struct pace_turn *turn = TAILQ_FIRST(&owner->queued);
 
 		if (behind && !turn->overdue)
@@ -119,6 +139,7 @@ bool pace_enter(struct pace *pace, struct pace_turn *turn, struct slice owner, i
 	bool runs;
 
 	pthread_mutex_lock(&pace->lock);
+	note_caller(pace, owner, now_us);
 	*turn = (struct pace_turn){ .owner = map_ensure(&pace->owners, owner,
 							sizeof(*turn->owner)) };
 	if (TAILQ_EMPTY(&turn->owner->queued)) /* it may be new */

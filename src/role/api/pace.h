@@ -15,6 +15,7 @@
 
 #define PACE_DELAY_MAX_US (5 * US_PER_S)  /* for a backlog, so that no client times out */
 #define PACE_QUEUE_MAX_US (10 * US_PER_S) /* after that, for a thread of the owner's share */
+#define PACE_SHARED_US    (5 * US_PER_S)  /* an owner counts as active for so long after a call */
 #define PACE_VALID_US     US_PER_S        /* of a server's list of owners */
 #define PACE_HERE         MEMBERS_MAX     /* as a source: this server */
 
@@ -25,7 +26,8 @@ struct slice_list pace_owners_behind(const struct map *by_owner, size_t total, s
 
 struct pace;
 
-/* Each owner may have `running_max` calls running.  wake() gets the token of a call that may start. */
+/* Each owner may have `running_max` calls running, or two thirds of that while several owners are active.
+ * wake() gets the token of a call that may start. */
 struct pace *pace_new(unsigned running_max, void (*wake)(void *token))
 	__attribute__((returns_nonnull));
 void pace_free(struct pace *pace); /* NULL is fine; no call is left */

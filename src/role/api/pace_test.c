@@ -135,6 +135,26 @@ static void overdue_calls_pass_a_backlog_but_keep_to_the_share(void **state UNUS
 	pace_free(pace);
 }
 
+static void the_share_is_smaller_while_another_owner_is_active(void **state UNUSED)
+{
+	struct pace *pace = pace_new(3, count_wake);
+	struct pace_turn turns[4], other;
+	int woken = 0;
+
+	for (int i = 0; i < 4; i++)
+		assert_int_equal(pace_enter(pace, &turns[i], IMPORTER, 0), i < 3);
+	pace_watch(pace, &turns[3], &woken);
+	assert_true(pace_enter(pace, &other, OTHER, 1));
+	pace_leave(pace, &other, 1);
+	pace_leave(pace, &turns[0], PACE_SHARED_US);
+	assert_int_equal(woken, 0);
+	pace_set_behind(pace, PACE_HERE, (struct slice_list){ 0 }, PACE_SHARED_US + 1);
+	assert_int_equal(woken, 1);
+	for (int i = 1; i < 4; i++)
+		pace_leave(pace, &turns[i], PACE_SHARED_US + 1);
+	pace_free(pace);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -143,6 +163,7 @@ int main(void)
 		cmocka_unit_test(an_owner_waits_until_no_server_is_behind),
 		cmocka_unit_test(the_list_of_a_silent_server_expires),
 		cmocka_unit_test(overdue_calls_pass_a_backlog_but_keep_to_the_share),
+		cmocka_unit_test(the_share_is_smaller_while_another_owner_is_active),
 		cmocka_unit_test(calls_beyond_the_share_start_in_order),
 	};
 
