@@ -14,6 +14,7 @@ import subprocess
 
 import servers
 from cql_requests import SimCluster
+from grpc_client import Grpc
 
 NDJSON = {"Content-Type": "application/x-ndjson"}
 
@@ -85,6 +86,18 @@ class BackPressure(servers.Story):
         self.assertEqual(self.catch_up(*calls), [202, 202, 200, 202, 202, 200, 200])
         self.assertIn("\nhttp_delayed_total 9\n", ask("GET", "/metrics").body.decode())
         self.c.until(lambda: all(call.done() for call in waiting_for_content), "the other calls are answered")
+
+    def test_a_grpc_call_is_delayed_too(self):
+        self.start()
+        client = Grpc(self.server.port, self.busy)
+        self.addCleanup(client.close)
+        client.call("pinfold.v1.Pins/List", {})  # connects
+        first = self.fall_behind()
+        create = self.begin(client.call, "pinfold.v1.Pins/Create", {"cid": next(self.c.cids), "name": "by grpc"})
+        self.c.until(create.done, "the call has waited for 5 s")
+        self.assertEqual(create.result()["name"], "by grpc")
+        self.catch_up(first)
+        self.assertIn("\nhttp_delayed_total 2\n", self.server.ask("GET", "/metrics").body.decode())
 
     def test_a_call_waits_for_five_seconds_at_most_and_holds_no_thread(self):
         self.start(http_workers="3")

@@ -37,7 +37,7 @@ foreach name, classes : {'cql_requests': ['CqlRequests', 'RealClock'], 'cql_requ
 endforeach
 test('system/cql_requests_long_fetch', find_program('python3'), args: [files('cql_requests_test.py'), 'LongFetch'],
   depends: [pinfold, fake_kubo_server, sim_clock], env: servers_env, suite: ['system', 'once', 'full'], timeout: 600)
-test('system/back_pressure', find_program('python3'), args: files('back_pressure_test.py'),
+test('system/back_pressure', test_python, args: files('back_pressure_test.py'),
   depends: [pinfold, fake_kubo_server, sim_clock], env: servers_env, suite: ['system', 'once'], timeout: 300)
 test('system/cluster_load', find_program('python3'),
   args: [files('cluster_load_test.py'), 'FrozenNode', 'UnreportedFetch', 'SplitBatch', 'Backlog', 'LoadOnce', 'MergedWrites'],
