@@ -1,4 +1,4 @@
-"""What bench/plain measures with: one Cassandra node behind a proxy, and servers of either release on it."""
+"""The rig of bench/plain and bench/dropin: one Cassandra node behind a proxy, and servers of either release on it."""
 
 import collections
 import contextlib
@@ -138,16 +138,22 @@ class Database:
         )
 
 
-class Plain:
-    def __init__(self, stack: contextlib.ExitStack, db: Database) -> None:
-        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
-        self.process = start(stack, HELPER, "plain", db.host, db.port, next(KEYSPACES), **pipes)
+class Caller:
+    """A program that runs an operation so many times for each line of its input."""
+
+    def __init__(self, stack: contextlib.ExitStack, *command: object, **more: Any) -> None:
+        self.process = start(stack, *command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, **more)
 
     def run(self, operation: str, n: int, copies: int = 1) -> None:
         assert self.process.stdin and self.process.stdout
         print(operation, n, copies, file=self.process.stdin, flush=True)
         if json.loads(self.process.stdout.readline())["failed"]:
-            sys.exit(f"the plain design failed to {operation}")
+            sys.exit(f"{self.process.args!r} failed to {operation}")
+
+
+class Plain(Caller):
+    def __init__(self, stack: contextlib.ExitStack, db: Database) -> None:
+        super().__init__(stack, HELPER, "plain", db.host, db.port, next(KEYSPACES))
 
 
 class Service:

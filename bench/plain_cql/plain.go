@@ -1,5 +1,6 @@
 // The plain design: gocql, with one prepared statement for each row, and no care for crashes or races.
-// It reads lines "pin COUNT COPIES" and "delete COUNT 1", which deletes the last pins, and answers each in JSON.
+// It reads lines "OPERATION COUNT COPIES", and answers each in JSON. The operations of a service are pin and delete,
+// and those of an ipfs-cluster state are add, get, has and rm. Only pin and add use new CIDs.
 
 package main
 
@@ -17,6 +18,7 @@ import (
 )
 
 var tables = []string{
+	`state (mh_prefix smallint, cid_bin blob, pin blob, updated_at timestamp, PRIMARY KEY (mh_prefix, cid_bin))`,
 	`pins (mh_prefix smallint, cid_bin blob, request_id blob, owner text, name text, pin_type tinyint, rf tinyint, created_at timestamp,
 		PRIMARY KEY (mh_prefix, cid_bin, request_id))`,
 	`pins_by_owner (owner text, day int, request_id blob, cid_bin blob, name text, created_at timestamp, PRIMARY KEY ((owner, day), request_id))`,
@@ -136,20 +138,41 @@ func (p plain) drop(c cid) error {
 	})
 }
 
+// pinBytes is about the size of a serialized ipfs-cluster pin with a name.
+const pinBytes = 70
+
+func (p plain) apply(operation string, c cid, name string, copies int) error {
+	const where = ` FROM state WHERE mh_prefix = ? AND cid_bin = ?`
+	pre, key := prefix(c), []byte(c)
+	switch operation {
+	case "pin":
+		return p.life(c, name, copies)
+	case "delete":
+		return p.drop(c)
+	case "add":
+		return p.exec(`INSERT INTO state (mh_prefix, cid_bin, pin, updated_at) VALUES (?, ?, ?, ?)`, pre, key, make([]byte, pinBytes), time.Now())
+	case "get":
+		return p.Query(`SELECT pin`+where, pre, key).Scan(new([]byte))
+	case "has":
+		return p.Query(`SELECT updated_at`+where, pre, key).Scan(new(time.Time))
+	case "rm":
+		return p.exec(`DELETE`+where, pre, key)
+	}
+	return fmt.Errorf("unknown operation %q", operation)
+}
+
 func runPlain(host string, port int, keyspace string) {
 	var cids []cid
 	p := openPlain(host, port, keyspace)
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		words := strings.Fields(lines.Text())
-		n, copies := number(words[1]), number(words[2])
-		if words[0] == "delete" {
-			run(n, time.Hour, func(i int) error { return p.drop(cids[i]) })
-			continue
+		operation, n, copies := words[0], number(words[1]), number(words[2])
+		if operation == "pin" || operation == "add" {
+			cids = make([]cid, n)
+			for i := range cids {
+				cids[i] = newCid()
+			}
 		}
-		cids = make([]cid, n)
-		run(n, time.Hour, func(i int) error {
-			cids[i] = newCid()
-			return p.life(cids[i], "x"+strconv.Itoa(i), copies)
-		})
+		run(n, time.Hour, func(i int) error { return p.apply(operation, cids[i], "x"+strconv.Itoa(i), copies) })
 	}
 }
