@@ -34,13 +34,11 @@ void widen_probed(struct task *t)
 /* An anchor does not prove that the root block is still there. */
 void widen_fetched(struct task *t, const struct kubo_done *done)
 {
-	const bool is_stalled =
-		done->outcome == KUBO_CANCELED && !t->to_judge && !t->fetch.is_stopped;
 	const bool is_bad = done->outcome == KUBO_NOT_LOCAL || done->outcome == KUBO_CORRUPT;
 
 	if (t->copy.mode != PIN_DIRECT && !t->root.fetching) /* another block may be the cause */
 		return;
-	if (is_stalled || is_bad)
+	if (is_bad || done->outcome == KUBO_STALLED)
 		t->root.held = false;
 }
 
