@@ -1,7 +1,9 @@
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY debian/control debian/control
-RUN apt-get update && apt-get build-dep -y --no-install-recommends ./
+# This image has no ipfs-cluster-scylla, whose build downloads Go and its modules.
+ENV DEB_BUILD_PROFILES=pkg.pinfold.nopeer
+RUN apt-get update && apt-get build-dep -P "$DEB_BUILD_PROFILES" -y --no-install-recommends ./
 COPY . .
 RUN tools/deb
 

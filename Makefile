@@ -33,7 +33,7 @@ deb: ## the Debian packages, in build-deb/
 	@tools/setup --deb
 	@tools/deb
 
-dist: ## a tarball with the program and its libraries, in build-dist/
+dist: go ## a tarball with both programs and their libraries, in build-dist/
 	@tools/setup --dist
 	@tools/build release pinfold
 	@tools/dist.py

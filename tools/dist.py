@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Packs build/pinfold and every library that it loads, except glibc, into a tarball in build-dist/.
+"""Packs the two programs and every library that they load, except glibc, into a tarball in build-dist/.
 
 The libraries stay shared objects, because the licences of several require that users can replace them.
 They must come from Debian packages, whose copyright files and source versions go into the tarball.
@@ -13,9 +13,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+from go_notices import write_go_notices
 from manual import ROOT, copy_manual
 
 PROGRAM = ROOT / "build/pinfold"
+PEER = ROOT / "build/ipfs-cluster-scylla"
+LIBRARY = ROOT / "build/src/lib/libpinfold.so.0"
 OUT = ROOT / "build-dist"
 GLIBC_PROMISED = (2, 36)
 # The two headers hold BSD-licensed implementations of trees and lists.
@@ -49,7 +52,8 @@ def package_of(path: Path) -> str:
 
 def libraries() -> dict[Path, str]:
     """The path and package of each library to bundle."""
-    loaded = {Path(path): package_of(Path(path)) for path in re.findall(r"=> (/\S+)", output("ldd", PROGRAM))}
+    paths = set(re.findall(r"=> (/\S+)", output("ldd", PROGRAM, LIBRARY)))
+    loaded = {Path(path): package_of(Path(path)) for path in paths}
     return {path: package for path, package in loaded.items() if package.split(":")[0] != "libc6"}
 
 
@@ -61,12 +65,20 @@ def copy(source: Path, target: Path) -> None:
         shutil.copyfile(source, target)
 
 
-def add_program(tree: Path) -> None:
-    program = tree / "bin/pinfold"
-    program.parent.mkdir(parents=True)
-    subprocess.run(["strip", "--strip-debug", "-o", program, PROGRAM], check=True)
+def add_binary(source: Path, target: Path) -> None:
+    target.parent.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["strip", "--strip-debug", "-o", target, source], check=True)
     # Unlike RUNPATH, RPATH also applies to the libraries of libraries.
-    subprocess.run(["patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib", program], check=True)
+    subprocess.run(["patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib", target], check=True)
+
+
+def add_peer(tree: Path) -> None:
+    """`make go` has stripped the peer, and made it look for libpinfold in ../lib."""
+    shutil.copy(PEER, tree / "bin")
+    add_binary(LIBRARY, tree / "lib" / LIBRARY.name)
+    for unit in (ROOT / "deploy/ipfs-cluster-scylla").glob("*.service"):
+        copy(unit, tree / "share/pinfold/systemd" / unit.name)
+    write_go_notices(tree / "licenses/NOTICE.ipfs-cluster-scylla")
 
 
 def add_shared_files(share: Path) -> None:
@@ -88,7 +100,7 @@ def add_compose(tree: Path) -> None:
     source = (ROOT / "Containerfile").read_text()
     settings = source[source.index("\nUSER ") + 1:]
     (tree / "Containerfile").write_text((ROOT / "tools/dist.Containerfile").read_text() + settings)
-    (tree / ".dockerignore").write_text("deploy\n")  # it holds the operator's settings and backups
+    (tree / ".dockerignore").write_text("deploy\nbin/ipfs-cluster-scylla\n")  # deploy/ has settings and backups
     for name in ("compose.yaml", "kubo-init.sh"):
         copy(ROOT / "deploy/compose" / name, tree / "deploy/compose" / name)
 
@@ -115,18 +127,19 @@ def main() -> None:
     version = json.loads(output(PROGRAM, "version", "--json"))["version"]
     tree, bundled = OUT / f"pinfold-{version}", libraries()
     shutil.rmtree(OUT, ignore_errors=True)
-    add_program(tree)
+    add_binary(PROGRAM, tree / "bin/pinfold")
     for path in bundled:
         copy(path, tree / "lib" / path.name)
     add_shared_files(tree / "share")
     copy(ROOT / "tools/dist-readme.txt", tree / "README")
+    add_peer(tree)
     add_compose(tree)
     add_notices(tree / "licenses", bundled | {path: package_of(path) for path in COMPILED_IN if path.exists()})
     tarball = OUT / f"{tree.name}-linux-{platform.machine()}.tar.gz"
     subprocess.run(["tar", "-czf", tarball, "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
                     "--mode=go=rX", "-C", OUT, tree.name], check=True)
     shutil.rmtree(tree)
-    needed = glibc_needed([PROGRAM, *bundled])
+    needed = glibc_needed([PROGRAM, PEER, LIBRARY, *bundled])
     if needed > GLIBC_PROMISED:
         print("dist: this tarball needs glibc {}.{}; build it on Debian 12 for older systems".format(*needed),
               file=sys.stderr)
