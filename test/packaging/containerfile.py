@@ -47,10 +47,10 @@ def copy(words: list[str], context: Path, stages: dict[str, Stage], root: Debian
     shutil.copy(source, root / target)
 
 
-def build(context: Path, base: DebianRoot, directory: Path) -> dict[str, Stage]:
+def build(context: Path, base: DebianRoot, directory: Path, file: str = "Containerfile") -> dict[str, Stage]:
     """Returns the stages by name.  The one without a name is "image"."""
     stages: dict[str, Stage] = {}
-    for instruction, rest in instructions(context / "Containerfile"):
+    for instruction, rest in instructions(context / file):
         if instruction == "FROM":
             image, _, name = rest.partition(" AS ")
             if image != "debian:12-slim":
@@ -58,6 +58,7 @@ def build(context: Path, base: DebianRoot, directory: Path) -> dict[str, Stage]:
             stage = stages[name or "image"] = Stage(base.copy(directory / (name or "image")))
             if name:
                 stage.root.share_ccache()
+                stage.root.share_go()
         elif instruction == "RUN":
             stage.root.run(rest)
         elif instruction == "COPY":

@@ -102,3 +102,14 @@ class DebianRoot:
         shutil.copy(os.environ.get("SSL_CERT_FILE", "/etc/ssl/certs/ca-certificates.crt"), self / "/host-ca.pem")
         self.env |= {name: os.environ[name] for name in ("PIP_INDEX_URL", "npm_config_registry") if name in os.environ}
         self.env |= dict.fromkeys(("PIP_CERT", "NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE"), "/host-ca.pem")
+
+    def share_go(self) -> None:
+        """Lets builds use the host's Go, with its modules and compiled packages."""
+        go = Path(__file__).resolve().parents[2] / "tools/go"
+        subprocess.run([go, "mod", "download"], check=True)
+        for name, inside, mode in (
+            ("GOROOT", "/usr/local/go", "ro"),
+            ("GOMODCACHE", "/root/go/pkg/mod", "ro"),
+            ("GOCACHE", "/root/.cache/go-build", "rw"),
+        ):
+            self.bind(subprocess.check_output([go, "env", name], text=True).strip(), inside, mode)

@@ -96,6 +96,7 @@ class Engine(servers.Story):
         guest = DebianRoot.bootstrap(self.dir / "guest", "trixie")
         guest.install("docker.io docker-cli docker-compose curl")
         (guest / "/images").mkdir()
+        subprocess.run(["make", "-C", ROOT, "go"], check=True)
         tarball = subprocess.check_output([ROOT / "tools/dist.py"], text=True).strip()
         subprocess.run(["tar", "-xf", ROOT / tarball, "-C", guest / "/opt"], check=True)
         [tree] = (guest / "/opt").glob("pinfold-*")

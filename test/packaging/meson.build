@@ -5,6 +5,9 @@ foreach name, story : {'packages': 'Packages', 'fresh_clone': 'FreshClone', 'deb
     env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},
     suite: ['system', 'once', 'full'], timeout: 3600)
 endforeach
+test('packaging/peer', find_program('python3'), args: [files('peer_test.py'), 'PeerPackage'],
+  env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},
+  suite: ['system', 'once', 'full'], timeout: 3600)
 # Without a core of its own, the emulated guest misses the images' health checks.
 test('packaging/engine', find_program('python3'), args: files('engine_test.py'), depends: pinfold,
   env: servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system'},

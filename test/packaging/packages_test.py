@@ -32,6 +32,7 @@ def copy_working_tree(target):
 def clone_into(root):
     root.install("git make")
     root.share_ccache()
+    root.share_go()
     subprocess.run(["git", "clone", "--bare", "--no-hardlinks", ROOT, root / "/pinfold.git"], check=True)
     root.run("git clone file:///pinfold.git /src")
 
@@ -125,6 +126,7 @@ class FreshClone(InDebianRoot):
                 tree = self.unpacked(root)
                 outside = re.findall(r"(\S+) => /(?!opt/)", root.run(f"ldd /opt/{tree.name}/bin/pinfold"))
                 self.assertLessEqual(set(outside), {"libc.so.6", "libm.so.6", "libpthread.so.0", "libresolv.so.2"})
+                root.run(f"ln -s /opt/{tree.name}/bin/ipfs-cluster-scylla /usr/local/bin/ && ipfs-cluster-scylla init")
                 with self.serving(root, "pinfold", "up", "--data", "/data"):
                     self.check_pinning(root, "--data /data")
                 self.check_quick_start(root, tree / "share/doc/pinfold/README.md")
@@ -137,7 +139,9 @@ class FreshClone(InDebianRoot):
         self.assertTrue((tree / "share/pinfold/proto/pinfold/v1/pins.proto").is_file())
         packages = dict(re.findall(r"^(\S+) +(\S+) +\S+=\S+$", (tree / "licenses/NOTICE").read_text(), re.M))
         compiled_in = {"chart.min.js", "llhttp.c", "qrcode.js", "queue.h", "tree.h"}
-        self.assertEqual(set(packages), {path.name for path in (tree / "lib").iterdir()} | compiled_in)
+        libraries = {path.name for path in (tree / "lib").iterdir()} - {"libpinfold.so.0"}
+        self.assertEqual(set(packages), libraries | compiled_in)
+        self.assertIn("ipfs-cluster v1.1.6: LICENSE", (tree / "licenses/NOTICE.ipfs-cluster-scylla").read_text())
         for package in packages.values():
             text = (tree / f"licenses/{package}.copyright").read_text()
             for name in re.findall(r"/usr/share/(common-licenses/[\w.-]*\w)", text):
