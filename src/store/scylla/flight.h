@@ -8,5 +8,6 @@
 
 #include "store/scylla/backend.h"
 
+/* Returns when all have ended.  After a failure, any of the writes may have been applied. */
 bool flight_run(struct store_scylla *s, const struct store_write *writes, size_t n_writes,
 		const struct store_reading *readings, size_t n_readings, struct err *err);
