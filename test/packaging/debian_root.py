@@ -107,9 +107,10 @@ class DebianRoot:
         """Lets builds use the host's Go, with its modules and compiled packages."""
         go = Path(__file__).resolve().parents[2] / "tools/go"
         subprocess.run([go, "mod", "download"], check=True)
+        home = self.env["HOME"]  # inside the root, where Go looks by default
         for name, inside, mode in (
             ("GOROOT", "/usr/local/go", "ro"),
-            ("GOMODCACHE", "/root/go/pkg/mod", "ro"),
-            ("GOCACHE", "/root/.cache/go-build", "rw"),
+            ("GOMODCACHE", f"{home}/go/pkg/mod", "ro"),
+            ("GOCACHE", f"{home}/.cache/go-build", "rw"),
         ):
             self.bind(subprocess.check_output([go, "env", name], text=True).strip(), inside, mode)
