@@ -9,6 +9,7 @@ import functools
 import http.client
 import json
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -116,7 +117,25 @@ class Peer(ipfs_cluster.Peer):
 class State(servers.Story):
     def test_go_tests_pass_under_the_race_detector(self):
         env = os.environ | {"PINFOLD_TEST_SCYLLADB": json.dumps(database(self))}
-        self.assertEqual(subprocess.run([GO, "test", "-race", "-count=1", "./state/..."], env=env).returncode, 0)
+        command = [GO, "test", "-race", "-count=1", "-v", f"-overlay={self.tests_of_ipfs_cluster()}", "./state/..."]
+        done = subprocess.run(command, env=env, stdout=subprocess.PIPE, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        for name in "Add", "Rm", "Get", "List", "MarshalUnmarshal":
+            self.assertIn(f"--- PASS: Test{name} (", done.stdout)
+
+    def tests_of_ipfs_cluster(self):
+        """A Go overlay that adds the tests of ipfs-cluster's own state to our package, with our constructor."""
+        package = "github.com/ipfs-cluster/ipfs-cluster/state/dsstate"
+        folder = subprocess.check_output([GO, "list", "-f", "{{.Dir}}", package], text=True).strip()
+        source = pathlib.Path(folder, "datastore_test.go").read_text()
+        for pattern, ours in ((r"^package dsstate$", "package scyllastate"), (r'^\t"[^"]*/inmem"$', ""),
+                              (r"^func newState\(.*?^}$", "var newState = open")):
+            source, found = re.subn(pattern, ours, source, flags=re.M | re.S)
+            self.assertEqual(found, 1, pattern)
+        tests, overlay = self.dir / "dsstate_test.go", self.dir / "overlay.json"
+        tests.write_text(source)
+        overlay.write_text(json.dumps({"Replace": {"state/scyllastate/dsstate_test.go": str(tests)}}))
+        return overlay
 
 
 class Peers(servers.Story):
