@@ -45,6 +45,9 @@ typedef int pinfold_bytes_fn(void *ctx, const void *bytes, size_t len);
 typedef ptrdiff_t pinfold_read_fn(void *ctx, void *out, size_t cap);
 /* Receives a CID that may have changed.  A result other than 0 cancels the call. */
 typedef int pinfold_change_fn(void *ctx, const void *cid, size_t len, int64_t at_us, int removal);
+/* Like pinfold_change_fn, with the ID that pinfold_changes_with_ids() describes. */
+typedef int pinfold_change_id_fn(void *ctx, const void *cid, size_t len, int64_t at_us, int removal,
+				 uint64_t id);
 
 /* Creates the cancellation flag and error text for one call at a time.  Never NULL. */
 struct pinfold_call *pinfold_call_new(void);
@@ -124,6 +127,11 @@ enum pinfold_result pinfold_unmarshal(struct pinfold_call *call, struct pinfold_
 enum pinfold_result pinfold_changes(struct pinfold_call *call, struct pinfold_state *state,
 				    int64_t from_us, int64_t until_us, pinfold_change_fn *fn,
 				    void *ctx);
+/* Like pinfold_changes(), with a nonzero ID.  Two reports about a CID have the same ID only if they
+ * belong to one write, and that write succeeded. */
+enum pinfold_result pinfold_changes_with_ids(struct pinfold_call *call, struct pinfold_state *state,
+					     int64_t from_us, int64_t until_us,
+					     pinfold_change_id_fn *fn, void *ctx);
 /* How much later the second report of a change that this state writes is dated. */
 int64_t pinfold_change_delay_us(const struct pinfold_state *state);
 /* Purges old changes, work-queue rows and removed pins.  Call it hourly; it does the work about

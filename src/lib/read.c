@@ -87,8 +87,17 @@ enum pinfold_result pinfold_marshal(struct pinfold_call *call, struct pinfold_st
 				   state_marshal(s->store, s->owner, emit, &sink, &call->err));
 }
 
+/* The first half of a record's id identifies the write; see announcement() in write.c. */
+static uint64_t write_id(const struct event_row *row)
+{
+	uint64_t id;
+
+	memcpy(&id, row->id.bytes, sizeof(id));
+	return id ? id : 1;
+}
+
 static bool shard_changes(struct pinfold_call *call, struct pinfold_state *s,
-			  struct event_query query, pinfold_change_fn *fn, void *ctx)
+			  struct event_query query, pinfold_change_id_fn *fn, void *ctx)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct event_row **rows;
@@ -105,7 +114,7 @@ static bool shard_changes(struct pinfold_call *call, struct pinfold_state *s,
 
 			if (slice_eq(row->subject, s->owner) &&
 			    !call_accepts(call, fn(ctx, row->body.ptr, row->body.len, row->at,
-						   row->amount < 0)))
+						   row->amount < 0, write_id(row))))
 				return false;
 			last = (struct event_row){ .stream = query.stream,
 						   .shard = row->shard,
@@ -118,9 +127,9 @@ static bool shard_changes(struct pinfold_call *call, struct pinfold_state *s,
 	return true;
 }
 
-enum pinfold_result pinfold_changes(struct pinfold_call *call, struct pinfold_state *s,
-				    int64_t from_us, int64_t until_us, pinfold_change_fn *fn,
-				    void *ctx)
+enum pinfold_result pinfold_changes_with_ids(struct pinfold_call *call, struct pinfold_state *s,
+					     int64_t from_us, int64_t until_us,
+					     pinfold_change_id_fn *fn, void *ctx)
 {
 	int64_t oldest = clock_wall_us(&s->clock) - PINFOLD_CHANGES_DAYS * US_PER_DAY;
 	struct event_query query = { .stream = CHANGES_STREAM,
@@ -132,4 +141,26 @@ enum pinfold_result pinfold_changes(struct pinfold_call *call, struct pinfold_st
 	for (; ok && query.shard < CHANGES_SHARDS; query.shard++)
 		ok = shard_changes(call, s, query, fn, ctx);
 	return call_result(call, ok);
+}
+
+struct change_sink {
+	pinfold_change_fn *fn;
+	void *ctx;
+};
+
+static int drop_id(void *ctx, const void *cid, size_t len, int64_t at_us, int removal,
+		   uint64_t id UNUSED)
+{
+	const struct change_sink *sink = ctx;
+
+	return sink->fn(sink->ctx, cid, len, at_us, removal);
+}
+
+enum pinfold_result pinfold_changes(struct pinfold_call *call, struct pinfold_state *s,
+				    int64_t from_us, int64_t until_us, pinfold_change_fn *fn,
+				    void *ctx)
+{
+	struct change_sink sink = { .fn = fn, .ctx = ctx };
+
+	return pinfold_changes_with_ids(call, s, from_us, until_us, drop_id, &sink);
 }

@@ -21,6 +21,7 @@ struct pinfold_batch {
 struct writing {
 	struct pinfold_call *call;
 	struct pinfold_state *state;
+	uint64_t id; /* of the write; see announcement() */
 	bool announced;
 };
 
@@ -35,9 +36,12 @@ static uint8_t current_shard(struct pinfold_state *s)
 	return (uint8_t)((s->instance.no + clock_mono_us(&s->clock) / US_PER_S) % CHANGES_SHARDS);
 }
 
-static struct event_row announcement(struct pinfold_state *s, struct slice cid, bool removal,
+/* The first half of the record's id is that of the write, so that a peer that has acted on one
+ * record of a write can skip the other. */
+static struct event_row announcement(const struct writing *w, struct slice cid, bool removal,
 				     int64_t at_us)
 {
+	struct pinfold_state *s = w->state;
 	struct event_row row = {
 		.stream = CHANGES_STREAM,
 		.shard = current_shard(s),
@@ -48,6 +52,7 @@ static struct event_row announcement(struct pinfold_state *s, struct slice cid, 
 	};
 
 	rand_fill(&s->rand, &row.id, sizeof(row.id));
+	memcpy(row.id.bytes, &w->id, sizeof(w->id));
 	return row;
 }
 
@@ -58,19 +63,20 @@ static struct event_row announce_before(void *ctx, struct slice cid, bool remova
 	struct pinfold_state *s = w->state;
 
 	w->announced = true;
-	return announcement(s, cid, removal, clock_wall_us(&s->clock) + pinfold_change_delay_us(s));
+	return announcement(w, cid, removal, clock_wall_us(&s->clock) + pinfold_change_delay_us(s));
 }
 
 /* The second makes the change known at once. */
-static void announce_after(struct pinfold_state *s, const struct change *changes, size_t n)
+static void announce_after(const struct writing *w, const struct change *changes, size_t n)
 {
+	struct pinfold_state *s = w->state;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct event_row *rows = arena_new_array(mem, struct event_row, n);
 	int64_t now = clock_wall_us(&s->clock);
 	struct err err;
 
 	for (size_t i = 0; i < n; i++)
-		rows[i] = announcement(s, changes[i].cid, !changes[i].pin.ptr, now);
+		rows[i] = announcement(w, changes[i].cid, !changes[i].pin.ptr, now);
 	if (!store_append(s->store, rows, n, &err))
 		log_err(LOG_WARN, &err, "other peers will learn of a change late");
 }
@@ -87,7 +93,7 @@ static bool proceed(void *ctx, struct err *err)
 static bool apply(struct pinfold_call *call, struct pinfold_state *s, const struct change *changes,
 		  size_t n, unsigned flags)
 {
-	struct writing writing = { call, s, false };
+	struct writing writing = { .call = call, .state = s, .id = rand_u64(&s->rand) };
 	const struct state_batch_options options = {
 		.size = n,
 		.announce = flags & PINFOLD_QUIET ? NULL : announce_before,
@@ -108,8 +114,10 @@ static bool apply(struct pinfold_call *call, struct pinfold_state *s, const stru
 		ok = c->pin.ptr ? state_batch_add(batch, c->cid, c->pin, err)
 				: state_batch_rm(batch, c->cid, err);
 	ok = ok && state_batch_commit(batch, err);
+	if (!ok) /* the write may still arrive, so peers must not skip its first record */
+		writing.id = rand_u64(&s->rand);
 	if (writing.announced)
-		announce_after(s, changes, n);
+		announce_after(&writing, changes, n);
 	return ok;
 }
 

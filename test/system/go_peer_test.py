@@ -669,6 +669,22 @@ class Requests(servers.Story):
         self.assertEqual(requests("remove", 1).total(), 11)
         self.assertEqual(self.scylla.count("write wake"), 0)
 
+    def test_only_the_records_of_a_successful_write_share_an_id(self):
+        self.assertEqual(self.on_pin("add", 1), 0)
+        self.scylla.order("fault of=pins_by_cid like=^INSERT do=error code=4352 times=0")  # a write timeout
+        self.assertNotEqual(self.on_pin("add", 2), 0)
+        ids = collections.defaultdict(list)
+
+        @ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int64,
+                          ctypes.c_int, ctypes.c_uint64)
+        def note(_context, cid, size, _at, _removal, write):
+            ids[int(ctypes.string_at(cid, size)[4:])].append(write)
+            return 0
+
+        span = (ctypes.c_int64(int((time.time() + seconds) * 1e6)) for seconds in (-3600, 3600))
+        self.assertEqual(self.library.pinfold_changes_with_ids(self.call, self.state, *span, note, None), 0)
+        self.assertEqual({n: (len(found), len(set(found))) for n, found in ids.items()}, {1: (2, 1), 2: (2, 2)})
+
     def test_an_add_takes_7_requests_in_4_round_trips(self):
         scylla, counts, add = self.scylla, self.counts, functools.partial(self.on_pin, "add")
 

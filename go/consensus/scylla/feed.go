@@ -47,7 +47,7 @@ const (
 
 // source is the part of scyllastate.ScyllaState that the feed reads.
 type source interface {
-	Changes(ctx context.Context, from, until time.Time, each func(scyllastate.Change) error) error
+	ChangesWithIDs(ctx context.Context, from, until time.Time, each func(scyllastate.Change, uint64) error) error
 	GetVersion(context.Context, api.Cid) (api.Pin, uint64, error)
 	ChangeDelay() time.Duration
 	Lease() error
@@ -89,6 +89,7 @@ type feed struct {
 // record is a change record that holds a place in room.
 type record struct {
 	scyllastate.Change
+	id   uint64 // as in ChangesWithIDs
 	room chan struct{}
 }
 
@@ -211,11 +212,11 @@ func (f *feed) poll(ctx context.Context) error {
 	if err := f.source.Lease(); err != nil {
 		return err
 	}
-	take := func(change scyllastate.Change) error {
+	take := func(change scyllastate.Change, id uint64) error {
 		if f.seen[change] {
 			return nil
 		}
-		if err := f.enqueue(ctx, record{change, f.room}); err != nil {
+		if err := f.enqueue(ctx, record{Change: change, id: id, room: f.room}); err != nil {
 			return err
 		}
 		f.seen[change] = true
@@ -223,7 +224,7 @@ func (f *feed) poll(ctx context.Context) error {
 		return nil
 	}
 	for _, read := range reads {
-		if err := f.source.Changes(ctx, read.from, read.until, take); err != nil {
+		if err := f.source.ChangesWithIDs(ctx, read.from, read.until, take); err != nil {
 			return err
 		}
 	}
@@ -247,8 +248,8 @@ func (f *feed) catchUp(ctx context.Context) error {
 	if todo.from.IsZero() {
 		return nil
 	}
-	err := f.source.Changes(ctx, todo.from, todo.until, func(change scyllastate.Change) error {
-		return f.enqueue(ctx, record{change, f.catchUpRoom})
+	err := f.source.ChangesWithIDs(ctx, todo.from, todo.until, func(change scyllastate.Change, id uint64) error {
+		return f.enqueue(ctx, record{Change: change, id: id, room: f.catchUpRoom})
 	})
 	if err == nil {
 		f.mu.Lock()
@@ -323,7 +324,7 @@ func (f *feed) handle(ctx context.Context, r record) bool {
 	var planned time.Time
 	plan := func() (err error) {
 		planned = time.Now()
-		s, err = f.plan(ctx, r.Change)
+		s, err = f.plan(ctx, r)
 		return err
 	}
 	ok := f.retry(ctx, r.Cid, f.pinSlots, func() error {
@@ -395,16 +396,19 @@ func (s step) unpins(self peer.ID) bool { return s.remove || s.track && s.pin.Is
 func holdsDAG(pin api.Pin) bool { return pin.MaxDepth != 0 && pin.Type != api.MetaType }
 
 // plan reads the pin that a record is about.
-func (f *feed) plan(ctx context.Context, change scyllastate.Change) (step, error) {
+func (f *feed) plan(ctx context.Context, change record) (step, error) {
+	last, known := f.journal.last(change.Cid)
+	if known && last.cause == change.id { // the other record of this write has led to its delivery
+		return step{}, nil
+	}
 	pin, version, err := f.source.GetVersion(ctx, change.Cid)
 	removed := errors.Is(err, state.ErrNotFound)
 	if err != nil && !removed {
 		return step{}, err
 	}
-	last, known := f.journal.last(change.Cid)
 	// Version 0 is a removal that has been purged since.
 	delivered := known && (last.version == version || version == 0 && last.removal)
-	result := delivery{version: version, removal: removed, cleared: removed || !holdsDAG(pin) && last.cleared}
+	result := delivery{version: version, removal: removed, cleared: removed || !holdsDAG(pin) && last.cleared, cause: change.id}
 	switch {
 	case change.Removal && !removed && !holdsDAG(pin) && !last.cleared:
 		// Kubo refuses a direct pin while it has the recursive one that was removed.

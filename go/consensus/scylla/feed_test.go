@@ -42,13 +42,14 @@ type fakeCluster struct {
 	stop func(clean bool)
 
 	mu        sync.Mutex
-	records   []scyllastate.Change
+	records   []record
 	pins      map[api.Cid]delivery
 	shapes    map[api.Cid]func(*api.Pin) // how a pin differs from a recursive one on every peer
 	lease     error
 	kubo      func(context.Context, api.Pin, bool) error // runs before a delivery is counted
 	delivered []string
 	rowsRead  int
+	pinsRead  int
 }
 
 func withCluster(t *testing.T, test func(*fakeCluster)) {
@@ -67,15 +68,15 @@ func (c *fakeCluster) locked(f func()) {
 	f()
 }
 
-func (c *fakeCluster) Changes(_ context.Context, from, until time.Time, each func(scyllastate.Change) error) error {
-	var records []scyllastate.Change
+func (c *fakeCluster) ChangesWithIDs(_ context.Context, from, until time.Time, each func(scyllastate.Change, uint64) error) error {
+	var records []record
 	c.locked(func() { records = slices.Clone(c.records) })
 	for _, r := range records {
 		if r.At.Before(from) || r.At.After(until) {
 			continue
 		}
 		c.locked(func() { c.rowsRead++ })
-		if err := each(r); err != nil {
+		if err := each(r.Change, r.id); err != nil {
 			return err
 		}
 	}
@@ -85,6 +86,7 @@ func (c *fakeCluster) Changes(_ context.Context, from, until time.Time, each fun
 func (c *fakeCluster) GetVersion(_ context.Context, cid api.Cid) (api.Pin, uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.pinsRead++
 	d := c.pins[cid]
 	if d.removal || d.version == 0 {
 		return api.Pin{}, d.version, state.ErrNotFound
@@ -103,8 +105,17 @@ func (c *fakeCluster) Lease() (err error) {
 	return err
 }
 
+// announce writes a record with a new ID.
 func (c *fakeCluster) announce(n int, removal bool, delay time.Duration) {
-	c.records = append(c.records, scyllastate.Change{Cid: cidOf(n), At: time.Now().Add(delay).Round(0), Removal: removal})
+	change := scyllastate.Change{Cid: cidOf(n), At: time.Now().Add(delay).Round(0), Removal: removal}
+	c.records = append(c.records, record{Change: change, id: uint64(len(c.records) + 1)})
+}
+
+// confirm writes the second record of a successful write, which has the ID of the previous record.
+func (c *fakeCluster) confirm() {
+	r := c.records[len(c.records)-1]
+	r.At = time.Now().Round(0)
+	c.records = append(c.records, r)
 }
 
 // write makes a change. A writer that crashes makes only the late announcement.
@@ -114,7 +125,7 @@ func (c *fakeCluster) write(n int, removal, crash bool) {
 		c.announce(n, removal, c.ChangeDelay())
 		c.pins[cidOf(n)] = delivery{version: uint64(len(c.records)), removal: removal}
 		if !crash {
-			c.announce(n, removal, 0)
+			c.confirm()
 		}
 	})
 }
@@ -437,5 +448,46 @@ func TestARecordMayArriveAsLateAsTheOverlap(t *testing.T) {
 			}
 			c.expect(within, fmt.Sprint("-", n))
 		}
+	})
+}
+
+func TestAPinIsReadOnceForEachChange(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.add(1)
+		c.expect(2*time.Minute, "+1")
+		c.remove(1)
+		c.expect(2*time.Minute, "-1")
+		c.locked(func() {
+			if c.pinsRead != 2 {
+				t.Errorf("the pin was read %d times for 2 changes", c.pinsRead)
+			}
+		})
+	})
+}
+
+func TestTheLateRecordCoversAStaleRead(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.add(1)
+		c.expect(2*time.Minute, "+1")
+		c.locked(func() {
+			c.announce(1, true, time.Minute)
+			c.confirm() // reaches this data centre before the removal does
+		})
+		c.expect(10 * time.Second)
+		c.locked(func() { c.pins[cidOf(1)] = delivery{version: 100, removal: true} })
+		c.expect(time.Minute, "-1")
+	})
+}
+
+func TestTheLateRecordCoversAWriteThatTimedOut(t *testing.T) {
+	withCluster(t, func(c *fakeCluster) {
+		c.locked(func() {
+			c.pins[cidOf(1)] = delivery{version: 1}
+			c.announce(1, false, time.Minute)
+			c.announce(1, false, 0)
+		})
+		c.expect(10*time.Second, "+1")
+		c.locked(func() { c.pins[cidOf(1)] = delivery{version: 2} })
+		c.expect(time.Minute, "+1")
 	})
 }

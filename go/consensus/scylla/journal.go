@@ -30,6 +30,7 @@ type delivery struct {
 	removal bool
 	expiry  int64 // a feed position, in seconds since 1970
 	cleared bool  // the node has no recursive pin of the CID from an earlier version
+	cause   uint64 // the ID of the record that led to it; not stored
 }
 
 func (d delivery) appendLine(out []byte, cid api.Cid) []byte {

@@ -5,7 +5,7 @@ package scyllastate
 #include <pinfold.h>
 #include <stdlib.h>
 extern int goBytes(void *, void *, size_t);
-extern int goChange(void *, void *, size_t, int64_t, int);
+extern int goChange(void *, void *, size_t, int64_t, int, uint64_t);
 extern ptrdiff_t goRead(void *, void *, size_t);
 */
 import "C"
@@ -36,7 +36,7 @@ var (
 	ErrLeaseLost = errors.New("the lease on the keyspace was lost to another process")
 
 	bytesFn  = (*C.pinfold_bytes_fn)(C.goBytes)
-	changeFn = (*C.pinfold_change_fn)(C.goChange)
+	changeFn = (*C.pinfold_change_id_fn)(C.goChange)
 	readFn   = (*C.pinfold_read_fn)(C.goRead)
 )
 
@@ -74,7 +74,7 @@ func invoke(ctx context.Context, f func(call) result) error {
 // callback holds the Go side of a streaming call, and the error that ended it.
 type callback struct {
 	bytes  func([]byte) error
-	change func(Change) error
+	change func(Change, uint64) error
 	reader io.Reader
 	err    error
 }
@@ -95,11 +95,11 @@ func goBytes(p, data unsafe.Pointer, n C.size_t) C.int {
 }
 
 //export goChange
-func goChange(p, data unsafe.Pointer, n C.size_t, at C.int64_t, removal C.int) C.int {
+func goChange(p, data unsafe.Pointer, n C.size_t, at C.int64_t, removal C.int, id C.uint64_t) C.int {
 	cb := callbackOf(p)
 	cid, err := api.CastCid(C.GoBytes(data, C.int(n)))
 	if err == nil {
-		err = cb.change(Change{Cid: cid, At: time.UnixMicro(int64(at)), Removal: removal != 0})
+		err = cb.change(Change{Cid: cid, At: time.UnixMicro(int64(at)), Removal: removal != 0}, uint64(id))
 	}
 	return cb.status(err)
 }

@@ -237,8 +237,14 @@ func (s *ScyllaState) Migrate(ctx context.Context, r io.Reader) error {
 
 // Changes calls each for the changes dated from from to until. A change is reported more than once.
 func (s *ScyllaState) Changes(ctx context.Context, from, until time.Time, each func(Change) error) error {
+	return s.ChangesWithIDs(ctx, from, until, func(change Change, _ uint64) error { return each(change) })
+}
+
+// ChangesWithIDs is Changes with a nonzero ID. Two reports about a CID have the same ID only if they
+// belong to one write, and that write succeeded.
+func (s *ScyllaState) ChangesWithIDs(ctx context.Context, from, until time.Time, each func(Change, uint64) error) error {
 	return s.stream(ctx, &callback{change: each}, func(c call, p unsafe.Pointer) result {
-		return C.pinfold_changes(c, s.handle, C.int64_t(from.UnixMicro()), C.int64_t(until.UnixMicro()), changeFn, p)
+		return C.pinfold_changes_with_ids(c, s.handle, C.int64_t(from.UnixMicro()), C.int64_t(until.UnixMicro()), changeFn, p)
 	})
 }
 
