@@ -28,8 +28,8 @@ type journal struct {
 type delivery struct {
 	version uint64
 	removal bool
-	expiry  int64 // a feed position, in seconds since 1970
-	cleared bool  // the node has no recursive pin of the CID from an earlier version
+	expiry  int64  // a feed position, in seconds since 1970
+	cleared bool   // the node has no recursive pin of the CID from an earlier version
 	cause   uint64 // the ID of the record that led to it; not stored
 }
 
