@@ -102,14 +102,32 @@ class StateSection(Simulated):
                 self.assertEqual(listed(peer), {cid})
                 peer.stop()
 
-    def test_a_killed_raft_peer_counts_as_having_pins(self):
+    def test_the_log_of_a_killed_raft_peer_is_not_left_behind(self):
+        for name in "no snapshot", "empty snapshot":
+            with self.subTest(name):
+                peer, cid = self.peer(name, migrated=False, consensus="raft"), self.content(name)
+                if name == "empty snapshot":
+                    peer.must("state", "import")
+                peer.run()
+                pin(peer, cid)
+                peer.process.kill()
+                peer.process.wait()
+                select_scylla(peer, self.db | {"owner": name.replace(" ", "-")})
+                for flags in ["--dry-run"], []:
+                    refusal = peer.must("state", "migrate", *flags, code=1).stderr
+                    self.assertRegex(refusal, "Raft log has changes.*start it with ipfs-cluster-service")
+                self.assertIn("Raft log has changes", peer.must("state", "export").stderr)
+                self.assertIn("still has raft pins", peer.must("daemon", code=1).stderr)
+                peer.start().stop()
+                self.assertEqual(peer.must("state", "migrate").stdout, "Copied 1 pins.\n")
+                self.assertEqual(set(peer.exported()), {cid})
+
+    def test_a_raft_peer_that_never_had_a_pin_starts(self):
         peer = self.peer(migrated=False, consensus="raft")
-        peer.run()
-        pin(peer, self.content("logged"))
-        peer.process.kill()
-        peer.process.wait()
+        peer.start().stop()
         select_scylla(peer, self.db)
-        self.assertIn("still has raft pins", peer.must("daemon", code=1).stderr)
+        self.assertEqual(peer.must("state", "export").stderr, "")
+        self.check_uses_the_database(peer)
 
     def test_a_section_that_is_not_used_draws_a_warning(self):
         both, misspelled = self.peer("both"), self.peer("misspelled", migrated=False)

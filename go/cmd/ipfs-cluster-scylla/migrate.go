@@ -12,7 +12,6 @@ import (
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/api/rest"
-	"github.com/ipfs-cluster/ipfs-cluster/cmdutils"
 	"github.com/ipfs-cluster/ipfs-cluster/state"
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/urfave/cli"
@@ -65,9 +64,9 @@ func migrate(ctx context.Context, f folder, c *cli.Context) error {
 	if c.Bool("dry-run") {
 		return m.dryRun(ctx, f, s)
 	}
-	manager, err := f.local(s)
+	err = f.lock()
 	if err == nil && !c.Bool("config-only") {
-		err = withOfflineState(manager, func(from state.ReadOnly) error { return m.copyPins(ctx, c, pinsOf(ctx, from)) })
+		err = s.withAllLocalPins(ctx, func(pins pinSource) error { return m.copyPins(ctx, c, pins) })
 	}
 	if err != nil {
 		return err
@@ -84,19 +83,6 @@ func migrate(ctx context.Context, f folder, c *cli.Context) error {
 		return err
 	}
 	return f.useScylla(cfg)
-}
-
-func withOfflineState(manager cmdutils.StateManager, use func(state.ReadOnly) error) error {
-	store, err := manager.GetStore()
-	if err != nil {
-		return err
-	}
-	defer store.Close()
-	st, err := manager.GetOfflineState(store)
-	if err != nil {
-		return err
-	}
-	return use(st)
 }
 
 // check prints every pin that would be refused, and returns the number of the others.
@@ -158,7 +144,7 @@ func (m migration) dryRun(ctx context.Context, f folder, s *settings) error {
 		fmt.Printf("Would copy %d pins.\n", n)
 		return nil
 	}
-	manager, err := f.local(s)
+	err := f.lock()
 	if errors.Is(err, errLocked) {
 		return report(func(each func(api.Pin) error) error {
 			if err := listRunningPeer(ctx, s.Configs().Restapi, each); err != nil {
@@ -170,7 +156,7 @@ func (m migration) dryRun(ctx context.Context, f folder, s *settings) error {
 	if err != nil {
 		return err
 	}
-	return withOfflineState(manager, func(from state.ReadOnly) error { return report(pinsOf(ctx, from)) })
+	return s.withAllLocalPins(ctx, report)
 }
 
 // listRunningPeer reads the pinset from the peer's own REST API.

@@ -30,17 +30,16 @@ func (f folder) local(s *settings) (cmdutils.StateManager, error) {
 }
 
 // withState calls shared or local, whichever matches the consensus of the folder.
-func (f folder) withState(ctx context.Context, shared func(*scyllastate.ScyllaState) error, local func(cmdutils.StateManager) error) error {
+func (f folder) withState(ctx context.Context, shared func(*scyllastate.ScyllaState) error, local func(*settings) error) error {
 	s, err := f.loadCurrent(ctx)
 	if err != nil {
 		return err
 	}
 	if s.scylla == nil {
-		manager, err := f.local(s)
-		if err != nil {
+		if err := f.lock(); err != nil {
 			return err
 		}
-		return local(manager)
+		return local(s)
 	}
 	st, err := scyllastate.New(ctx, &s.scylla.Config)
 	if err != nil {
@@ -104,9 +103,17 @@ func export(ctx context.Context, f folder, c *cli.Context) error {
 		return errors.New("state export takes no arguments; use --file FILE")
 	}
 	return writeOutput(c.String("file"), func(out io.Writer) error {
+		write := func(pins pinSource) error {
+			return pins(func(pin api.Pin) error { return json.NewEncoder(out).Encode(pin) })
+		}
 		return f.withState(ctx, func(st *scyllastate.ScyllaState) error {
-			return scyllastate.Each(ctx, st, func(pin api.Pin) error { return json.NewEncoder(out).Encode(pin) })
-		}, func(m cmdutils.StateManager) error { return m.ExportState(out) })
+			return write(pinsOf(ctx, st))
+		}, func(s *settings) error {
+			if err := s.checkRaftLog(); err != nil { // the snapshot may be all that is left of a cluster
+				warn("the export may be out of date: %s", err)
+			}
+			return s.withLocalPins(ctx, write)
+		})
 	})
 }
 
@@ -169,12 +176,16 @@ func importPins(ctx context.Context, f folder, c *cli.Context) error {
 			return fmt.Errorf("import %w", err)
 		}
 		return batch.Commit(ctx)
-	}, func(m cmdutils.StateManager) error {
+	}, func(s *settings) error {
 		// Scripts pipe the export in without --force, so only a person is asked.
 		if isatty.IsTerminal(os.Stdin.Fd()) && !confirmed(c, "The pinset of this peer will be replaced.") {
 			return nil
 		}
-		return m.ImportState(in, overrides)
+		manager, err := cmdutils.NewStateManagerWithHelper(s.ConfigHelper)
+		if err != nil {
+			return err
+		}
+		return manager.ImportState(in, overrides)
 	})
 }
 

@@ -9,24 +9,16 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/ipfs-cluster/ipfs-cluster/api"
-	"github.com/ipfs-cluster/ipfs-cluster/cmdutils"
-	"github.com/ipfs-cluster/ipfs-cluster/consensus/raft"
-	"github.com/ipfs-cluster/ipfs-cluster/state"
-	"github.com/ipfs/go-datastore/query"
-	dscrdt "github.com/ipfs/go-ds-crdt"
 
 	"pinfold/go/consensus/scylla"
-	"pinfold/go/state/scyllastate"
 )
 
 const sourceTimeout = time.Minute
@@ -122,51 +114,14 @@ func (s *settings) followStateSection(ctx context.Context) (bool, error) {
 	if s.scylla != nil || s.requested == nil {
 		return true, nil
 	}
-	hasPins := s.hasRaftPins
-	if s.GetConsensus() == "crdt" {
-		hasPins = s.hasCrdtPins
-	}
-	found, err := hasPins(ctx)
+	found, err := s.hasLocalPins(ctx)
 	if err != nil {
-		return false, fmt.Errorf("cannot check whether this peer has %s pins; stop it if it is running: %w", s.GetConsensus(), err)
+		return false, err
 	}
 	if !found {
 		s.scylla = s.requested
 	}
 	return !found, nil
-}
-
-func (s *settings) hasCrdtPins(ctx context.Context) (found bool, err error) {
-	err = s.useCrdt(ctx, func(set *dscrdt.Datastore) error {
-		results, err := set.Query(ctx, query.Query{KeysOnly: true})
-		if err != nil {
-			return err
-		}
-		var first query.Result
-		first, found = results.NextSync()
-		return errors.Join(first.Error, results.Close())
-	})
-	return found, err
-}
-
-func (s *settings) hasRaftPins(ctx context.Context) (bool, error) {
-	_, hasSnapshot, err := raft.LastStateRaw(s.Configs().Raft)
-	if err != nil {
-		return false, err
-	}
-	if !hasSnapshot { // a peer that was killed has its pins only in its log
-		_, err := os.Stat(filepath.Join(s.Configs().Raft.GetDataFolder(), "raft.db"))
-		return err == nil, nil
-	}
-	manager, err := cmdutils.NewStateManagerWithHelper(s.ConfigHelper)
-	if err != nil {
-		return false, err
-	}
-	found := false
-	err = withOfflineState(manager, func(st state.ReadOnly) error {
-		return scyllastate.Each(ctx, st, func(api.Pin) error { found = true; return nil })
-	})
-	return found, err
 }
 
 func (s *settings) errPinsLeftBehind() error {
