@@ -11,6 +11,16 @@
 #include "store/metered.h"
 #include "store/scylla/store_scylla.h"
 
+/* Removes the name of the file in memory from an error, where it would tell the user nothing. */
+static void hide_file(struct err *err, const char *path, struct arena *mem)
+{
+	const char *place = arena_printf(mem, " (file %s)", path);
+	char *at = strstr(err->text, place);
+
+	if (at)
+		memmove(at, at + strlen(place), strlen(at + strlen(place)) + 1);
+}
+
 /* The loader reads files, so the text goes through one in memory. */
 static bool load(const char *json, const char *const *env, struct arena *mem, struct config *out,
 		 struct err *err)
@@ -26,6 +36,8 @@ static bool load(const char *json, const char *const *env, struct arena *mem, st
 			strerror(errno));
 	in.file = arena_printf(mem, "/proc/self/fd/%d", fd);
 	ok = ok && config_load(&in, mem, &result, err);
+	if (!ok)
+		hide_file(err, in.file, mem);
 	if (fd >= 0)
 		close(fd);
 	if (ok && result.config.store.kind != STORE_SCYLLA)

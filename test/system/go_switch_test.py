@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 import threading
+from unittest import mock
 
 import ipfs_cluster
 import servers
@@ -52,16 +53,17 @@ class StateSection(Simulated):
                 self.check_uses_the_database(peer)
 
     def test_a_remote_configuration_selects_it_too(self):
-        peer = self.peer(migrated=False)
-        select_scylla(peer, self.db)
-        (peer.dir / "service.json").rename(self.home / "remote.json")
+        remote, local = (self.peer(name, migrated=False) for name in ("remote", "local"))
+        select_scylla(remote, self.db)
         handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=self.home)
         with http.server.HTTPServer(("127.0.0.1", 0), handler) as web:
             threading.Thread(target=web.serve_forever).start()
             try:
-                source = f"http://127.0.0.1:{web.server_port}/remote.json"
-                (peer.dir / "service.json").write_text(json.dumps({"source": source}))
-                self.check_uses_the_database(peer)
+                for peer, own in (remote, {}), (local, {"state": {"scylladb": self.db}}):
+                    (peer.dir / "service.json").rename(self.home / "remote.json")
+                    source = f"http://127.0.0.1:{web.server_port}/remote.json"
+                    (peer.dir / "service.json").write_text(json.dumps({"source": source} | own))
+                    self.check_uses_the_database(peer)
             finally:
                 web.shutdown()
 
@@ -71,8 +73,19 @@ class StateSection(Simulated):
             config["consensus"]["crdt"]["trusted_peers"] = [servers.peer_id("absent")]
         for peer in strict, trusting:
             select_scylla(peer, self.db)
+        self.check_trust(strict, trusting)
+
+    def test_the_variable_of_trusted_peers_still_applies(self):
+        only = {"CLUSTER_CRDT_TRUSTEDPEERS": servers.peer_id("absent")}
+        self.check_trust(self.peer("strict"), self.peer("trusting"), env=only)
+        new = self.home / "new"
+        subprocess.run([PROGRAM, "-c", new, "init"], env=os.environ | only, check=True)
+        written = json.loads((new / "service.json").read_text())["consensus"]["scylla"]
+        self.assertEqual(written["trusted_peers"], list(only.values()))
+
+    def check_trust(self, strict, trusting, env=None):
         trusting.run()
-        strict.run(trusting, flags=["--no-trust"])
+        strict.run(trusting, flags=["--no-trust"], env=env)
         until(lambda: trusting.metrics() == 2, "the peers see each other")
 
         def refusals(peer):
@@ -128,6 +141,27 @@ class StateSection(Simulated):
         select_scylla(peer, self.db)
         self.assertEqual(peer.must("state", "export").stderr, "")
         self.check_uses_the_database(peer)
+        self.assertIn("keeps its pinset in ScyllaDB", (peer.dir / "log").read_text())
+
+    def test_a_migration_keeps_the_position_of_a_peer_that_has_followed_the_database(self):
+        peer = self.peer(migrated=False)
+        select_scylla(peer, self.db)
+        self.check_uses_the_database(peer)
+        (peer.dir / "scylla-cursor").write_text(position := "2026-01-01T00:00:00Z\n")
+        peer.must("state", "migrate", "--config-only")
+        self.assertEqual((peer.dir / "scylla-cursor").read_text(), position)
+
+    def test_the_password_may_come_from_the_environment_alone(self):
+        login = servers.FakeScylla("--nodes", 1, "--shards", 0, "--user", "ipfs", "--password", "secret")
+        self.addCleanup(login.stop)
+        peer = self.peer(migrated=False)
+        select_scylla(peer, self.db | {"port": login.port, "username": "ipfs"})
+        with mock.patch.dict(os.environ, CLUSTER_SCYLLADB_PASSWORD="secret"):
+            self.assertEqual(peer.exported(), {})
+            peer.must("state", "migrate")
+            self.assertEqual(peer.exported(), {})
+        self.assertNotIn('"password"', (peer.dir / "service.json").read_text())
+        self.assertIn("needs store.scylla.password", peer.must("state", "export", code=1).stderr)
 
     def test_a_section_that_is_not_used_draws_a_warning(self):
         both, misspelled = self.peer("both"), self.peer("misspelled", migrated=False)
@@ -137,11 +171,22 @@ class StateSection(Simulated):
         with misspelled.config() as config:
             config["state"] = {"datastore": "scylla", "scylladb": self.db}
         self.assertIn('state.datastore is "scylla" and not "scylladb"', misspelled.must("state", "export").stderr)
+        with misspelled.config() as config:
+            config["state"] = {"scylla": self.db}
+        self.assertIn("state section of service.json is ignored", misspelled.must("state", "export").stderr)
 
     def test_an_invalid_section_names_the_option(self):
         peer = self.peer(migrated=False)
         select_scylla(peer, self.db | {"port": 70000})
-        self.assertIn("port", peer.must("daemon", code=1).stderr)
+        refusal = peer.must("daemon", code=1).stderr
+        self.assertIn("port", refusal)
+        self.assertNotIn("/proc/", refusal)
+
+    def test_a_misplaced_key_is_refused(self):
+        peer = self.peer(migrated=False)
+        with peer.config() as config:
+            config["state"] = {"datastore": "scylladb", "hosts": self.db["hosts"], "scylladb": self.db}
+        self.assertIn('unknown key "hosts" in the state section', peer.must("state", "export", code=1).stderr)
 
 
 class OwnPeer(Peer):

@@ -27,10 +27,17 @@ type settings struct {
 	requested *scylla.Config // by the state section; nil if that is missing or ignored
 }
 
+// consensusSection is validated only if service.json has it, when it is loaded. The defaults of a
+// missing section need not fit the environment.
+type consensusSection struct{ *scylla.Config }
+
+func (consensusSection) Validate() error     { return nil }
+func (consensusSection) ApplyEnvVars() error { return nil }
+
 func (f folder) load() (*settings, error) {
 	helper := cmdutils.NewConfigHelper(f.path("service.json"), f.path("identity.json"), "", "")
-	s := &settings{ConfigHelper: helper, scylla: &scylla.Config{}}
-	s.Manager().RegisterComponent(config.Consensus, s.scylla)
+	s := &settings{ConfigHelper: helper, scylla: newScyllaConfig()}
+	s.Manager().RegisterComponent(config.Consensus, consensusSection{s.scylla})
 	err := s.LoadFromDisk()
 	if err == nil {
 		if !s.has(config.Consensus, s.scylla) {
@@ -44,6 +51,9 @@ func (f folder) load() (*settings, error) {
 	hasLocal := s.has(config.Consensus, s.Configs().Crdt) || s.has(config.Consensus, s.Configs().Raft)
 	if s.scylla == nil && !hasLocal {
 		s.scylla = s.requested
+	}
+	if s.scylla != nil {
+		s.applyTrustVariable()
 	}
 	if s.scylla == nil && s.GetConsensus() == "" {
 		return nil, fmt.Errorf("%s needs exactly one consensus: scylla, crdt or raft", f.path("service.json"))
@@ -122,12 +132,20 @@ func (f folder) useScylla(cfg *scylla.Config) error {
 	return f.writeSections("service.json", sections)
 }
 
-// readScyllaConfig returns the defaults if path is empty.
-func readScyllaConfig(path string) (*scylla.Config, error) {
+// newScyllaConfig returns the defaults and the environment. Only LoadJSON validates them, because a
+// variable may need an option of the file, as a password needs a username.
+func newScyllaConfig() *scylla.Config {
 	cfg := &scylla.Config{}
 	cfg.Default()
-	if err := cfg.ApplyEnvVars(); err != nil || path == "" {
-		return cfg, err
+	_ = cfg.ApplyEnvVars()
+	return cfg
+}
+
+// readScyllaConfig returns the defaults if path is empty.
+func readScyllaConfig(path string) (*scylla.Config, error) {
+	cfg := newScyllaConfig()
+	if path == "" {
+		return cfg, nil
 	}
 	raw, err := os.ReadFile(path)
 	if err != nil {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	ipfscluster "github.com/ipfs-cluster/ipfs-cluster"
-	"github.com/ipfs-cluster/ipfs-cluster/api"
 	"github.com/ipfs-cluster/ipfs-cluster/cmdutils"
 	"github.com/ipfs-cluster/ipfs-cluster/pstoremgr"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -88,6 +87,9 @@ func initialize(ctx context.Context, f folder, c *cli.Context) error {
 		return fmt.Errorf("--peers: %w", err)
 	}
 	cfg, err := readScyllaConfig(c.String("scylla-config"))
+	if err == nil {
+		err = cfg.Validate()
+	}
 	if err != nil {
 		return err
 	}
@@ -100,9 +102,6 @@ func initialize(ctx context.Context, f folder, c *cli.Context) error {
 		}
 	}
 	trusted := ipfscluster.PeersFromMultiaddrs(addresses)
-	if len(trusted) > 0 {
-		cfg.TrustedPeers = api.PeersToStrings(trusted)
-	}
 	h := cmdutils.NewConfigHelper(f.path("service.json"), f.path("identity.json"), base, c.String("datastore"))
 	steps := []func() error{
 		func() error { return configure(h, c, trusted) },
@@ -115,7 +114,10 @@ func initialize(ctx context.Context, f folder, c *cli.Context) error {
 		steps = append(steps, h.Identity().Default, h.Identity().ApplyEnvVars, h.SaveIdentityToDisk)
 	}
 	if kind == "scylla" && c.NArg() == 0 { // a remote configuration names its own consensus
-		steps = append(steps, func() error { return f.useScylla(cfg) })
+		steps = append(steps, func() error {
+			(&settings{ConfigHelper: h}).carryTrust(cfg)
+			return f.useScylla(cfg)
+		})
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {

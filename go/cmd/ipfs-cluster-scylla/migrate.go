@@ -77,12 +77,23 @@ func migrate(ctx context.Context, f folder, c *cli.Context) error {
 		err = f.writeSections("service.json."+s.GetConsensus(), old)
 	}
 	if err == nil {
-		err = scylla.FollowFromNow(string(f))
+		err = f.startFollowing(ctx, s)
 	}
 	if err != nil {
 		return err
 	}
 	return f.useScylla(cfg)
+}
+
+// startFollowing sets the peer's position in the change feed. A peer that already runs by its state
+// section keeps its position, or it would miss the unpins since it stopped.
+func (f folder) startFollowing(ctx context.Context, s *settings) error {
+	if s.requested != nil && scylla.HasPosition(string(f)) {
+		if hasPins, err := s.hasLocalPins(ctx); err != nil || !hasPins {
+			return err
+		}
+	}
+	return scylla.FollowFromNow(string(f))
 }
 
 // check prints every pin that would be refused, and returns the number of the others.

@@ -25,16 +25,13 @@ const sourceTimeout = time.Minute
 
 // stateSection holds the parts of a service.json that make up its state section.
 type stateSection struct {
-	State struct {
-		Datastore json.RawMessage `json:"datastore"`
-		ScyllaDB  json.RawMessage `json:"scylladb"`
-	} `json:"state"`
-	ScyllaDB json.RawMessage `json:"scylladb"`
+	State    map[string]json.RawMessage `json:"state"`
+	ScyllaDB json.RawMessage            `json:"scylladb"`
 }
 
 // namesOtherDatastore reports whether state.datastore is set to anything but ScyllaDB.
 func (s stateSection) namesOtherDatastore() bool {
-	return s.State.Datastore != nil && !strings.EqualFold(string(s.State.Datastore), `"scylladb"`)
+	return s.State["datastore"] != nil && !strings.EqualFold(string(s.State["datastore"]), `"scylladb"`)
 }
 
 // database returns the settings of the database, or nil if the section does not select ScyllaDB.
@@ -42,23 +39,35 @@ func (s stateSection) database() json.RawMessage {
 	switch {
 	case s.namesOtherDatastore():
 		return nil
-	case s.State.ScyllaDB != nil:
-		return s.State.ScyllaDB
-	case s.ScyllaDB == nil && s.State.Datastore != nil:
+	case s.State["scylladb"] != nil:
+		return s.State["scylladb"]
+	case s.ScyllaDB == nil && s.State["datastore"] != nil:
 		return json.RawMessage("{}")
 	}
 	return s.ScyllaDB
 }
 
-// readStateSection reads service.json, or the URL that it names as its source.
-func (f folder) readStateSection(source string) (section stateSection, err error) {
-	var raw []byte
-	if source == "" {
-		raw, err = os.ReadFile(f.path("service.json"))
-	} else {
-		raw, err = download(source)
+// checkKeys refuses a setting that is not inside state.scylladb, because its default would apply.
+func (s stateSection) checkKeys() error {
+	for key := range s.State {
+		if key != "datastore" && key != "scylladb" {
+			return fmt.Errorf(`unknown key %q in the state section; the settings belong in its "scylladb" object`, key)
+		}
 	}
+	return nil
+}
+
+// readStateSection reads service.json. If that has no section, it reads the URL that is its source.
+func (f folder) readStateSection(source string) (section stateSection, err error) {
+	raw, err := os.ReadFile(f.path("service.json"))
 	if err == nil {
+		err = json.Unmarshal(raw, &section)
+	}
+	isMissing := len(section.State) == 0 && section.ScyllaDB == nil
+	if err != nil || source == "" || !isMissing {
+		return section, err
+	}
+	if raw, err = download(source); err == nil {
 		err = json.Unmarshal(raw, &section)
 	}
 	return section, err
@@ -83,18 +92,21 @@ func (f folder) loadStateSection(s *settings) error {
 	case err != nil:
 		return err
 	case section.namesOtherDatastore():
-		warn(`state.datastore is %s and not "scylladb", so the state section of service.json is ignored`, section.State.Datastore)
+		warn(`state.datastore is %s and not "scylladb", so the state section of service.json is ignored`, section.State["datastore"])
 		return nil
 	case section.database() == nil:
+		if len(section.State) > 0 {
+			warn(`state.datastore and state.scylladb are missing, so the state section of service.json is ignored`)
+		}
 		return nil
 	case s.scylla != nil:
 		warn("service.json has consensus.scylla, so its state section is ignored")
 		return nil
 	}
-	cfg, err := readScyllaConfig("")
-	if err != nil {
+	if err := section.checkKeys(); err != nil {
 		return err
 	}
+	cfg := newScyllaConfig()
 	cfg.SetBaseDir(string(f))
 	s.carryTrust(cfg)
 	s.requested = cfg
@@ -105,6 +117,14 @@ func (f folder) loadStateSection(s *settings) error {
 func (s *settings) carryTrust(cfg *scylla.Config) {
 	if crdt := s.Configs().Crdt; s.GetConsensus() == "crdt" && !crdt.TrustAll {
 		cfg.TrustedPeers = api.PeersToStrings(crdt.TrustedPeers)
+	}
+}
+
+// applyTrustVariable lets the variable that restricted trust under crdt go on doing so. It never
+// makes a peer trust everyone.
+func (s *settings) applyTrustVariable() {
+	if _, isSet := os.LookupEnv("CLUSTER_CRDT_TRUSTEDPEERS"); isSet && !s.Configs().Crdt.TrustAll {
+		s.scylla.TrustedPeers = api.PeersToStrings(s.Configs().Crdt.TrustedPeers)
 	}
 }
 

@@ -49,6 +49,7 @@ func New(ctx context.Context, self peer.ID, cfg *Config) (*Consensus, error) {
 	if c.feed, err = openFeed(self, st, cfg.BaseDir, deliverer{self, c.call}.deliver); err != nil {
 		return nil, errors.Join(err, st.Close())
 	}
+	logger.Info("this peer keeps its pinset in ScyllaDB, and shares no pins with crdt or raft peers")
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.trustAll = slices.Contains(cfg.TrustedPeers, "*")
 	for _, text := range cfg.TrustedPeers {

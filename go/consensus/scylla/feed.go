@@ -114,6 +114,12 @@ func FollowFromNow(dir string) error {
 	return errors.Join(file.Close(), writeCursor(dir, time.Now()))
 }
 
+// HasPosition reports whether the peer in dir has a position in the change feed.
+func HasPosition(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, cursorFile))
+	return err == nil
+}
+
 // ForgetPosition makes the stopped peer in dir follow changes from its next start, like a new peer.
 func ForgetPosition(dir string) error {
 	if err := os.Remove(filepath.Join(dir, cursorFile)); !errors.Is(err, os.ErrNotExist) {
