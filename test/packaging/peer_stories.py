@@ -52,6 +52,12 @@ class Image(servers.Story):
                 daemon.terminate()
         self.assertEqual(daemon.returncode, 0)
 
+    def test_an_empty_volume_gets_a_configuration(self):
+        (volume := self.dir / "empty").mkdir()
+        container = [*mount_into_root(volume, "/data/ipfs-cluster"), *json.loads(os.environ["IMAGE_COMMAND"])]
+        subprocess.run([*container, "--loglevel", "debug", "daemon", "--help"], check=True)
+        self.assertIn("scylla", json.loads((volume / "service.json").read_text())["consensus"])
+
 
 if __name__ == "__main__":
     ipfs_cluster.isolate()
