@@ -135,6 +135,13 @@ class StateSection(Simulated):
                 self.assertEqual(peer.must("state", "migrate").stdout, "Copied 1 pins.\n")
                 self.assertEqual(set(peer.exported()), {cid})
 
+    def test_reading_crdt_pins_does_not_race_with_closing_the_datastore(self):
+        peer = self.peer(migrated=False)
+        peer.must("state", "import", stdin=pin_lines(self.content("read")))
+        for threads in "12" * 30:  # a goroutine that outlives the datastore makes about one run in twelve panic
+            with mock.patch.dict(os.environ, GOMAXPROCS=threads):
+                self.assertEqual(peer.must("state", "migrate", "--dry-run").stdout, "Would copy 1 pins.\n")
+
     def test_a_raft_peer_that_never_had_a_pin_starts(self):
         peer = self.peer(migrated=False, consensus="raft")
         peer.start().stop()
