@@ -115,15 +115,17 @@ class Peer(ipfs_cluster.Peer):
 
 
 class State(servers.Story):
-    def test_go_tests_pass_under_the_race_detector(self):
+    def test_our_go_tests_and_those_of_ipfs_cluster_pass(self):
         env = os.environ | {"PINFOLD_TEST_SCYLLADB": json.dumps(database(self))}
-        command = [GO, "test", "-race", "-count=1", "-v", f"-overlay={self.tests_of_ipfs_cluster()}", "./state/..."]
+        self.assertEqual(subprocess.run([GO, "test", "-race", "-count=1", "./state/..."], env=env).returncode, 0)
+        # Without the race detector, because the TestList of ipfs-cluster races on a variable of its own.
+        command = [GO, "test", "-count=1", "-v", f"-overlay={self.overlay()}", "./state/..."]
         done = subprocess.run(command, env=env, stdout=subprocess.PIPE, text=True)
         self.assertEqual(done.returncode, 0, done.stdout)
         for name in "Add", "Rm", "Get", "List", "MarshalUnmarshal":
             self.assertIn(f"--- PASS: Test{name} (", done.stdout)
 
-    def tests_of_ipfs_cluster(self):
+    def overlay(self):
         """A Go overlay that adds the tests of ipfs-cluster's own state to our package, with our constructor."""
         package = "github.com/ipfs-cluster/ipfs-cluster/state/dsstate"
         folder = subprocess.check_output([GO, "list", "-f", "{{.Dir}}", package], text=True).strip()
