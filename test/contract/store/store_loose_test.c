@@ -539,19 +539,33 @@ static enum store_mem_fate refuse_records(void *ctx, void *instance UNUSED,
 }
 
 /* Other callers write the same total, so a sum that is added too early is stored by them. */
-static void a_pin_is_listed_and_counted_only_after_its_records(void **state UNUSED)
+static void check_counted_after_records(bool unplanned)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct world w = { .clock = { standing_still, standing_still }, .armed = true };
 	struct store_mem_loose knobs = { .fate = refuse_records, .ctx = &w };
 	CLEANUP(store_mem_free) struct store_mem *data = store_mem_new_loose(&knobs);
+	const struct slice cid = CID;
+	void *const ctx = &w;
+	const struct change_call call = {
+		.cids = &cid, .ctxs = &ctx, .n = 1, .decide = decide_request, .unplanned = unplanned
+	};
+	struct err err;
 
 	begin(&w, data);
-	assert_false(change(w.one, decide_request, &w));
+	assert_false(store_change_with(w.one, &call, mem, &err));
 	assert_int_equal(w.derived, 0);
 	w.armed = false;
-	assert_true(change(w.two, decide_request, &w));
+	assert_true(store_change_with(w.two, &call, mem, &err));
 	assert_int_equal(w.derived, 2);
 	end(&w);
+}
+
+/* An unplanned change of a new CID takes the short path, which does not read the CID again. */
+static void a_pin_is_listed_and_counted_only_after_its_records(void **state UNUSED)
+{
+	check_counted_after_records(false);
+	check_counted_after_records(true);
 }
 
 int main(void)
