@@ -313,9 +313,10 @@ static bool batch_in_flight(struct flight *f, struct addition *a, struct err *er
 	uint32_t *rows = arena_new_array(f->mem, uint32_t, a->n_batch);
 	struct owner_total more[TOTAL_STATUSES], sums[TOTAL_STATUSES];
 	struct cql_call call = { .idempotent = true };
-	struct store_write w = { .table = TABLE_OWNER_TOTALS };
+	struct store_write w = { .table = TABLE_OWNER_TOTALS, .row = sums };
 	bool merges;
 
+	assert(a->n_batch > 0);
 	for (size_t k = 0; k < a->n_batch; k++) {
 		more[k] = a[k].more;
 		a[k].added = true;
