@@ -158,9 +158,9 @@ class Backlog(servers.Story):
         c.scylla.order("release")
 
 
-def post_concurrently(c, n, key, **fields):
+def post_concurrently(c, n, key):
     """The replies to `n` new pins from 32 callers."""
-    pins = [c.new_pin(1) | fields for _ in range(n)]
+    pins = [c.new_pin(1) for _ in range(n)]
     with concurrent.futures.ThreadPoolExecutor(32) as pool:
         return list(pool.map(lambda pin: c.server.ask("POST", "/v1/pins", pin, key), pins))
 
@@ -203,7 +203,6 @@ class LoadOnce(servers.Story):
 
 class MergedWrites(servers.Story):
     def test_failures_lose_nothing_that_was_acknowledged_and_leave_the_audit_log_intact(self):
-        """The pins stay queued.  After a failed change of status, the totals are exact only once they are recounted."""
         c = cluster(self)
         key, acknowledged = c.server.owner_key("ada"), set()
         for table in "event_log", "owner_pins", "owner_totals":
@@ -211,7 +210,7 @@ class MergedWrites(servers.Story):
                 c.scylla.order("heal")
                 c.scylla.order(f"fault of={table} do=slow ms=100")  # the next callers queue up behind it
                 c.scylla.order(f"fault of={table} do={fault} times=12")
-                replies = post_concurrently(c, 48, key, zones=["nowhere"])
+                replies = post_concurrently(c, 48, key)
                 acknowledged |= {reply.json["id"] for reply in replies if reply.status == 202}
         c.scylla.order("heal")
         self.assertTrue(200 < len(acknowledged) < 12 * 48, len(acknowledged))

@@ -15,8 +15,9 @@
 
 struct addition { /* to a total */
 	struct owner_total more;
-	bool held, added; /* as totals.h has it */
-	size_t n_batch;   /* of the first of an owner: how many are written with it */
+	/* Of the first of a set (totals.h): */
+	size_t n_batch; /* how many are written with it; 0: the set is not held */
+	int64_t at;     /* the timestamp of their write; 0: they are not added yet */
 };
 
 /* What one caller has under way at once. */
@@ -230,31 +231,30 @@ static bool write_in_flight(struct flight *f, const struct store_write *w, size_
 
 static bool keep_total(void *ctx, const void *row)
 {
-	const struct owner_total *stored = row;
-	struct owner_total *total = ctx;
+	const struct owner_total *total = row;
+	struct stored_sums *stored = ctx;
 
-	total->pins = stored->pins;
-	total->bytes = stored->bytes;
-	return false;
+	stored->pins[total->status] = total->pins;
+	stored->bytes[total->status] = total->bytes;
+	return true;
 }
 
 /* As totals_hold(), but what is not known is read. */
 static bool hold_total(struct store_scylla *s, const struct owner_total *key, struct err *err)
 {
 	pthread_mutex_t *adding = &s->adding[slice_hash(key->owner) % ADDING];
-	struct store_query q = { TABLE_OWNER_TOTALS, key, 3, .limit = 1 };
+	const struct store_query q = { .table = TABLE_OWNER_TOTALS, .equal = key, .n_equal = 2 };
 	bool ok = true;
 
 	if (totals_hold(s->totals, key))
 		return true;
 	pthread_mutex_lock(adding);
 	while (ok && !totals_hold(s->totals, key)) {
-		struct owner_total stored = *key;
+		struct stored_sums stored = { 0 };
 
-		stored.pins = stored.bytes = 0;
 		ok = scylla_read(&s->backend, &q, keep_total, &stored, err);
 		if (ok)
-			totals_tell(s->totals, &stored);
+			totals_tell(s->totals, key, &stored);
 	}
 	pthread_mutex_unlock(adding);
 	return ok;
@@ -293,41 +293,40 @@ static bool hold_batch(struct flight *f, struct addition *a, size_t n, struct er
 	const uint16_t writer =
 		stripes_next_writer(f->store->statements.stripes, first.owner, first.writer,
 				    clock_wall_us(f->store->clock) / US_PER_MS);
+	size_t n_batch = 0;
 
-	for (size_t i = 0; i < n && i < TOTAL_STATUSES; i++) {
-		if (row_key_cmp(TABLE_OWNER_TOTALS, &a[i].more, &first, 2) != 0)
-			break;
-		a[i].more.writer = writer;
-		a[i].held = hold_total(f->store, &a[i].more, err);
-		if (!a[i].held)
-			return false;
-		a->n_batch++;
-	}
+	while (n_batch < n && row_key_cmp(TABLE_OWNER_TOTALS, &a[n_batch].more, &first, 2) == 0)
+		a[n_batch++].more.writer = writer;
+	if (!hold_total(f->store, &a->more, err))
+		return false;
+	a->n_batch = n_batch;
 	return true;
 }
 
 /* From now on other callers write these sums as well. */
 static bool batch_in_flight(struct flight *f, struct addition *a, struct err *err)
 {
-	struct cql_batch_item *items = arena_new_array(f->mem, struct cql_batch_item, a->n_batch);
-	uint32_t *rows = arena_new_array(f->mem, uint32_t, a->n_batch);
-	struct owner_total more[TOTAL_STATUSES], sums[TOTAL_STATUSES];
+	struct owner_total more[TOTAL_STATUSES];
+	struct store_write w = { .table = TABLE_OWNER_TOTALS };
 	struct cql_call call = { .idempotent = true };
-	struct store_write w = { .table = TABLE_OWNER_TOTALS, .row = sums };
+	struct cql_batch_item *items;
+	struct totals_write sums;
+	uint32_t *rows;
 	bool merges;
 
-	assert(a->n_batch > 0);
-	for (size_t k = 0; k < a->n_batch; k++) {
+	assert(a->n_batch > 0 && a->n_batch <= TOTAL_STATUSES);
+	for (size_t k = 0; k < a->n_batch; k++)
 		more[k] = a[k].more;
-		a[k].added = true;
-	}
-	totals_add_together(f->store->totals, more, a->n_batch, clock_wall_us(f->store->clock),
-			    sums, &call.timestamp_us);
-	w.version = (uint64_t)call.timestamp_us;
+	sums = totals_add(f->store->totals, more, a->n_batch, clock_wall_us(f->store->clock));
+	a->at = call.timestamp_us = sums.at;
+	w.version = (uint64_t)sums.at;
+	w.row = sums.rows;
 	merges = may_date(f->store, w.version);
-	for (size_t k = 0; k < a->n_batch; k++) {
-		w.row = &sums[k];
-		rows[k] = (uint32_t)sums[k].writer << 8 | sums[k].status;
+	items = arena_new_array(f->mem, struct cql_batch_item, sums.n);
+	rows = arena_new_array(f->mem, uint32_t, sums.n);
+	for (size_t k = 0; k < sums.n; k++) {
+		w.row = &sums.rows[k];
+		rows[k] = (uint32_t)sums.rows[k].writer << 8 | sums.rows[k].status;
 		if (!write_item(f, &w, merges, &items[k], err))
 			return false;
 	}
@@ -335,11 +334,11 @@ static bool batch_in_flight(struct flight *f, struct addition *a, struct err *er
 		return take_off_merged(f,
 				       (struct merged_part){ .partition = partition_of(f, &w),
 							     .items = items,
-							     .n_items = a->n_batch,
+							     .n_items = sums.n,
 							     .rows = rows,
-							     .version = call.timestamp_us },
+							     .version = sums.at },
 				       err);
-	call_set_items(&call, items, a->n_batch);
+	call_set_items(&call, items, sums.n);
 	return take_off(f, call, NULL, err);
 }
 
@@ -481,8 +480,8 @@ bool flight_run(struct store_scylla *s, const struct store_write *writes, size_t
 	for (size_t i = 0; ok && i < n_readings; i++)
 		ok = read_in_flight(f, &readings[i], err);
 	ok = ok && totals_in_flight(f, &totals, err) && land(f, err);
-	for (size_t i = 0; i < totals.n && totals.at[i].held; i++)
-		totals_let_go(s->totals, &totals.at[i].more, totals.at[i].added && !ok);
+	for (size_t i = 0; i < totals.n && totals.at[i].n_batch > 0; i += totals.at[i].n_batch)
+		totals_let_go(s->totals, &totals.at[i].more, totals.at[i].at, ok);
 	if (ok) {
 		spread_after_writes(&s->spread, writes, n_writes);
 		tombstones_cover(&s->tombstones, writes, n_writes);

@@ -6,14 +6,18 @@
 #include "base/alloc.h"
 
 #define BUCKETS  4096
-#define KEPT_MAX 65536 /* rows; then those that nobody is writing are forgotten */
+#define KEPT_MAX 32768 /* sets; then those that nobody is writing are forgotten */
 
 struct total {
 	struct total *next;
-	struct owner_total sum; /* its owner lies behind this */
-	int64_t at;             /* of the last writing */
-	unsigned writing;       /* how many hold it */
-	bool doubted;           /* one of the writings may not have come about */
+	struct stored_sums sums;
+	int64_t changed_at[TOTAL_STATUSES]; /* the timestamp of each row's last addition */
+	int64_t at;                         /* of the last writing */
+	int64_t stored_at;                  /* of the latest one that is known to be stored */
+	unsigned writing;                   /* how many hold it */
+	bool doubted;                       /* one of the writings may not have come about */
+	uint16_t writer;
+	size_t owner_len;
 	uint8_t owner[];
 };
 
@@ -59,8 +63,8 @@ static struct total **place(struct totals *t, const struct owner_total *key)
 {
 	struct total **at = &t->buckets[slice_hash(key->owner) % BUCKETS];
 
-	while (*at && ((*at)->sum.writer != key->writer || (*at)->sum.status != key->status ||
-		       !slice_eq((*at)->sum.owner, key->owner)))
+	while (*at && ((*at)->writer != key->writer ||
+		       !slice_eq(SLICE_OF((*at)->owner, (*at)->owner_len), key->owner)))
 		at = &(*at)->next;
 	return at;
 }
@@ -84,66 +88,68 @@ bool totals_hold(struct totals *totals, const struct owner_total *key)
 	return known;
 }
 
-void totals_add_together(struct totals *totals, const struct owner_total *more, size_t n,
-			 int64_t now_us, struct owner_total *sums, int64_t *at)
+struct totals_write totals_add(struct totals *totals, const struct owner_total *more, size_t n,
+			       int64_t now_us)
 {
+	struct totals_write out = { .n = 0 };
+	struct total *e;
+
 	pthread_mutex_lock(&totals->mutex);
-	*at = now_us;
-	for (size_t i = 0; i < n; i++) {
-		const struct total *e = *place(totals, &more[i]);
-
-		assert(e && e->writing > 0);
-		if (e->at >= *at)
-			*at = e->at + 1;
+	e = *place(totals, more);
+	assert(e && e->writing > 0);
+	out.at = e->at = now_us > e->at ? now_us : e->at + 1;
+	for (const struct owner_total *row = more; row < more + n; row++) {
+		assert(row->writer == e->writer && row->status < TOTAL_STATUSES);
+		e->sums.pins[row->status] = plus(e->sums.pins[row->status], row->pins);
+		e->sums.bytes[row->status] = plus(e->sums.bytes[row->status], row->bytes);
+		e->changed_at[row->status] = e->at;
 	}
-	for (size_t i = 0; i < n; i++) {
-		struct total *e = *place(totals, &more[i]);
-
-		e->sum.pins = plus(e->sum.pins, more[i].pins);
-		e->sum.bytes = plus(e->sum.bytes, more[i].bytes);
-		e->at = *at;
-		sums[i] = e->sum;
-		sums[i].owner = more[i].owner;
-	}
+	for (unsigned status = 0; status < TOTAL_STATUSES; status++)
+		if (e->changed_at[status] > e->stored_at)
+			out.rows[out.n++] = (struct owner_total){ .owner = more->owner,
+								  .writer = e->writer,
+								  .status = (uint8_t)status,
+								  .pins = e->sums.pins[status],
+								  .bytes = e->sums.bytes[status] };
 	pthread_mutex_unlock(&totals->mutex);
+	return out;
 }
 
-void totals_add(struct totals *totals, const struct owner_total *more, int64_t now_us,
-		struct owner_total *sum, int64_t *at)
-{
-	totals_add_together(totals, more, 1, now_us, sum, at);
-}
-
-void totals_let_go(struct totals *totals, const struct owner_total *key, bool doubted)
+void totals_let_go(struct totals *totals, const struct owner_total *key, int64_t at, bool stored)
 {
 	struct total *e;
 
 	pthread_mutex_lock(&totals->mutex);
 	e = *place(totals, key);
-	assert(e && e->writing > 0);
+	assert(e && e->writing > 0 && at <= e->at);
 	e->writing--;
-	e->doubted |= doubted;
+	e->doubted |= at > 0 && !stored;
+	if (stored && at > e->stored_at)
+		e->stored_at = at;
 	pthread_mutex_unlock(&totals->mutex);
 }
 
-void totals_tell(struct totals *totals, const struct owner_total *stored)
+/* The rows of a failed write stay due, so that the next write overrides it if it lands late. */
+void totals_tell(struct totals *totals, const struct owner_total *key,
+		 const struct stored_sums *stored)
 {
 	struct total **at, *e;
 
 	pthread_mutex_lock(&totals->mutex);
 	if (totals->n >= KEPT_MAX)
 		forget_idle(totals, false);
-	at = place(totals, stored);
+	at = place(totals, key);
 	e = *at;
 	if (!e) {
-		e = xcalloc(1, sizeof(*e) + stored->owner.len);
-		memcpy(e->owner, stored->owner.ptr, stored->owner.len);
+		e = xcalloc(1, sizeof(*e) + key->owner.len);
+		e->writer = key->writer;
+		e->owner_len = key->owner.len;
+		memcpy(e->owner, key->owner.ptr, key->owner.len);
 		*at = e;
 		totals->n++;
 	}
 	if (e->writing == 0) {
-		e->sum = *stored;
-		e->sum.owner = SLICE_OF(e->owner, stored->owner.len);
+		e->sums = *stored;
 		e->doubted = false;
 	}
 	pthread_mutex_unlock(&totals->mutex);

@@ -329,6 +329,51 @@ static void a_total_in_doubt_is_read_before_it_is_added_to(void **state UNUSED)
 	}
 }
 
+static void *move_one_pin(void *queued)
+{
+	struct owner_total less = *(struct owner_total *)queued, more = less;
+	const struct store_write writes[] = {
+		{ .table = TABLE_OWNER_TOTALS, .kind = WRITE_ADD, .row = &less },
+		{ .table = TABLE_OWNER_TOTALS, .kind = WRITE_ADD, .row = &more },
+	};
+	struct err err;
+
+	less.pins = -1;
+	more.status = STATUS_PINNED;
+	return rig.store->ops->write(rig.store, writes, 2, &err) ? queued : NULL;
+}
+
+static bool add_pins(void *sum, const void *row)
+{
+	*(int64_t *)sum += ((const struct owner_total *)row)->pins;
+	return true;
+}
+
+/* The second writer's sum of queued pins includes the subtraction of the first. */
+static void a_failed_change_of_status_removes_no_pin_from_the_totals(void **state UNUSED)
+{
+	struct owner_total one = { .owner = SLICE_LIT("mover"),
+				   .status = STATUS_QUEUED,
+				   .pins = 1 };
+	const struct store_query all = { .table = TABLE_OWNER_TOTALS, .equal = &one, .n_equal = 1 };
+	const unsigned batches = fake_scylla_count(&rig.server, "batch");
+	pthread_t thread;
+	int64_t sum = 0;
+	struct err err;
+	void *moved;
+
+	write_row(TABLE_OWNER_TOTALS, WRITE_ADD, &one);
+	fake_scylla_order(&rig.server, "fault op=BATCH do=error code=8448 ms=300");
+	assert_int_equal(pthread_create(&thread, NULL, move_one_pin, &one), 0);
+	while (fake_scylla_count(&rig.server, "batch") == batches)
+		usleep(1000);
+	write_row(TABLE_OWNER_TOTALS, WRITE_ADD, &one);
+	pthread_join(thread, &moved);
+	assert_null(moved);
+	assert_true(rig.store->ops->read(rig.store, &all, add_pins, &sum, &err));
+	assert_int_equal(sum, 2);
+}
+
 static int64_t set_to;
 
 static int64_t clock_as_set(struct clock *clock UNUSED)
@@ -550,6 +595,7 @@ int main(void)
 		cmocka_unit_test(what_is_asked_for_may_begin_behind_a_place_or_end_before_it),
 		cmocka_unit_test(all_pages_of_each_reading_come),
 		cmocka_unit_test(a_total_in_doubt_is_read_before_it_is_added_to),
+		cmocka_unit_test(a_failed_change_of_status_removes_no_pin_from_the_totals),
 		cmocka_unit_test(the_last_write_counts_also_when_the_clock_is_set_back),
 		cmocka_unit_test(a_statement_that_has_become_another_is_prepared_again),
 		cmocka_unit_test(a_deny_list_that_cannot_be_read_is_not_empty),
