@@ -108,6 +108,19 @@ class BackPressure(servers.Story):
         self.c.clock.sleep(0.75, step=0.25)
         self.assertEqual([call.done() and call.result().status for call in calls], [202] * len(calls))
 
+    def test_a_jump_of_the_clock_neither_ends_nor_lengthens_the_wait(self):
+        self.start()
+        call, year = self.fall_behind(), 365 * 86400
+        for jump in year, -2 * year:
+            self.c.clock.jump(jump)
+            self.c.clock.sleep(2, step=0.25)
+            self.assertFalse(call.done())
+        self.c.clock.sleep(1.25, step=0.25)
+        self.assertTrue(call.done())
+        self.c.clock.jump(year)
+        self.catch_up()
+        self.c.until(lambda: (call := self.post(self.busy)).done() and call.result().status == 202, "calls go on")
+
     def test_an_owner_keeps_to_its_share_of_the_threads_and_is_refused_beyond_it(self):
         self.start(http_workers="3", cluster_lease="1m", scylla_lease="1m")
         self.assertEqual(self.post(self.busy).result().status, 202)

@@ -111,6 +111,11 @@ class SimClock:
     def step(self, seconds: float) -> None:
         self.sleep(seconds, seconds)
 
+    def jump(self, seconds: int) -> None:
+        """Sets the wall clock only."""
+        ahead_ns = SHARED_TIME.unpack_from(self.shared)[1]
+        struct.pack_into("q", self.shared, struct.calcsize("q"), ahead_ns + seconds * 10**9)
+
     def until(self, condition: Callable[[], T], what: str, step: float = 0.1, paced: bool = False) -> T:
         """As servers.until(), with its patience in simulated seconds.  `paced`: never faster than real time."""
         servers.say(f"advancing the clock until {what}")
