@@ -198,23 +198,44 @@ func (s *ScyllaState) Has(ctx context.Context, cid api.Cid) (bool, error) {
 // List sends every pin to out, and closes out on every path.
 func (s *ScyllaState) List(ctx context.Context, out chan<- api.Pin) error {
 	defer close(out)
-	send := func(value []byte) error {
-		var pin api.Pin
-		if err := pin.ProtoUnmarshal(value); err != nil {
+	reading, stop := context.WithCancel(ctx)
+	defer stop()
+	values, read := make(chan []byte, readAhead), make(chan error, 1)
+	queue := func(value []byte) error { values <- value; return reading.Err() }
+	go func() {
+		defer close(values)
+		read <- s.stream(reading, &callback{bytes: queue}, func(c call, p unsafe.Pointer) result {
+			return C.pinfold_list(c, s.handle, bytesFn, p)
+		})
+	}()
+	for value := range values {
+		if err := s.send(ctx, value, out); err != nil {
+			stop()
+			for range values {
+				// The reader may be waiting for room.
+			}
 			return err
 		}
-		select {
-		case out <- pin:
-			return nil
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-s.closed.Done():
-			return ErrClosed
-		}
 	}
-	return s.stream(ctx, &callback{bytes: send}, func(c call, p unsafe.Pointer) result {
-		return C.pinfold_list(c, s.handle, bytesFn, p)
-	})
+	return <-read
+}
+
+// readAhead is one page of the library's scan, so that the database reads a page while the caller handles the last.
+const readAhead = 2048
+
+func (s *ScyllaState) send(ctx context.Context, value []byte, out chan<- api.Pin) error {
+	var pin api.Pin
+	if err := pin.ProtoUnmarshal(value); err != nil {
+		return err
+	}
+	select {
+	case out <- pin:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-s.closed.Done():
+		return ErrClosed
+	}
 }
 
 // Marshal writes the pinset in the format of dsstate.
