@@ -134,8 +134,8 @@ enum pinfold_result pinfold_changes_with_ids(struct pinfold_call *call, struct p
 					     pinfold_change_id_fn *fn, void *ctx);
 /* How much later the second report of a change that this state writes is dated. */
 int64_t pinfold_change_delay_us(const struct pinfold_state *state);
-/* Purges old changes, work-queue rows and removed pins.  Call it hourly; it does the work about
- * once a day for the whole keyspace. */
+/* Purges old changes, work-queue rows and removed pins, and repairs listings and totals.  Call it
+ * hourly; it does the work about once a day for the whole keyspace. */
 enum pinfold_result pinfold_housekeep(struct pinfold_call *call, struct pinfold_state *state);
 /* Passes the store and CQL metrics to `fn` in the Prometheus text format. */
 enum pinfold_result pinfold_metrics(struct pinfold_call *call, struct pinfold_state *state,

@@ -13,6 +13,7 @@ struct totals_keeper {
 	struct store *store;
 	struct recounts running;
 	int64_t poll_at, rest_until; /* mono */
+	bool saw_claims;             /* in the last poll */
 	struct lease_watch watches[CLAIM_SLOTS];
 };
 
@@ -94,10 +95,13 @@ static bool poll_marks(struct totals_keeper *keeper, uint64_t shards, struct err
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct recount_claims claims;
 
-	return !store_schema_6_is_gone(keeper->store) ||
-	       (claims_read(keeper->store, mem, &claims, err) &&
-		adopt_stale(keeper, claims, shards, err) &&
-		start_marked(keeper, claims, shards, mem, err));
+	if (!store_schema_6_is_gone(keeper->store))
+		return true;
+	if (!claims_read(keeper->store, mem, &claims, err))
+		return false;
+	keeper->saw_claims = claims.n > 0;
+	return adopt_stale(keeper, claims, shards, err) &&
+	       start_marked(keeper, claims, shards, mem, err);
 }
 
 /* Recounts take at most half of the thread's time. */
@@ -142,4 +146,9 @@ bool totals_keeper_step(struct totals_keeper *keeper, uint64_t shards, size_t *c
 	if (*due_us > keeper->poll_at)
 		*due_us = keeper->poll_at;
 	return ok || err_wrap(err, "cannot recount owner totals");
+}
+
+bool totals_keeper_is_busy(const struct totals_keeper *keeper)
+{
+	return keeper->running.n > 0 || keeper->saw_claims;
 }

@@ -24,3 +24,6 @@ DEFINE_CLEANUP(struct totals_keeper, totals_keeper_free)
  * and *due_us the monotonic time of the next step.  Both are also set after a failure. */
 bool totals_keeper_step(struct totals_keeper *keeper, uint64_t shards, size_t *corrected,
 			int64_t *due_us, struct err *err) MUST_CHECK;
+
+/* Whether it runs a recount, or last saw a claim that it may have to end. */
+bool totals_keeper_is_busy(const struct totals_keeper *keeper);

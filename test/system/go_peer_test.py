@@ -632,13 +632,15 @@ class Commands(Simulated):
         until(lambda: not held() & (parts | {plain, root}), "Kubo has none of the pins")
 
 
-class Requests(servers.Story):
+class Library(servers.Story):
+    TIMEOUT = "10m"
+
     def setUp(self):
-        self.scylla, db = simulated_database(self)
+        self.scylla, self.db = simulated_database(self)
         self.library, self.state = ctypes.CDLL(LIBRARY), ctypes.c_void_p()
         self.library.pinfold_call_new.restype = ctypes.c_void_p
         self.call = ctypes.c_void_p(self.library.pinfold_call_new())
-        config = json.dumps({"scylladb": db | {"lease": "1h", "timeout": "10m"}}).encode()
+        config = json.dumps({"scylladb": self.db | {"lease": "1h", "timeout": self.TIMEOUT}}).encode()
         self.assertEqual(self.library.pinfold_open(self.call, config, None, None, ctypes.byref(self.state)), 0)
         self.addCleanup(self.library.pinfold_close, self.state)
         self.addCleanup(self.scylla.order, "heal")
@@ -650,6 +652,31 @@ class Requests(servers.Story):
         return getattr(self.library, f"pinfold_{function}")(
             self.call, self.state, cid, ctypes.c_size_t(len(cid)), *value)
 
+
+class Housekeeping(Library):
+    TIMEOUT = "2s"  # a recount waits this long for writes in flight
+
+    def test_housekeeping_repairs_the_rows_and_totals_of_interrupted_writes(self):
+        pinfold = servers.Pinfold(self.dir / self.id(), **store_options(self.db))
+        flags = [f"--{name.replace('_', '-')}={value}" for name, value in store_options(self.db).items()]
+        check = functools.partial(pinfold.cli, "store", "check", *flags, "--data", str(pinfold.dir), key=False,
+                                  PINFOLD_SERVER=None)
+        for n in range(3):
+            self.assertEqual(self.on_pin("add", n), 0)
+        for n, table in enumerate(("owner_pins", "tags_index", "owner_totals")):
+            self.scylla.order(f"fault of={table} like=^(INSERT|UPDATE|DELETE) do=error code=4352 times=0")
+            for function, pin in ("remove", n), ("add", 10 + n), ("add", 20 + n):
+                self.assertNotEqual(self.on_pin(function, pin), 0)
+            self.scylla.order("heal")
+        check(code=1)
+        self.assertEqual(self.library.pinfold_housekeep(self.call, self.state), 0)
+        check()
+        count = ctypes.c_uint64()
+        self.assertEqual(self.library.pinfold_count(self.call, self.state, ctypes.byref(count)), 0)
+        self.assertEqual(count.value, 6)
+
+
+class Requests(Library):
     def counts(self):
         return collections.Counter({k: n for k, n in json.loads(self.scylla.order("count")).items()
                                     if k.startswith(("read ", "write ")) and k not in CACHED})

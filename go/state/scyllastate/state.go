@@ -269,7 +269,7 @@ func (s *ScyllaState) ChangesWithIDs(ctx context.Context, from, until time.Time,
 	})
 }
 
-// Housekeep purges old changes and removed pins. Call it hourly.
+// Housekeep purges old changes and removed pins, and repairs listings and totals. Call it hourly.
 func (s *ScyllaState) Housekeep(ctx context.Context) error {
 	return s.do(ctx, &callback{}, func(c call, _ unsafe.Pointer) result { return C.pinfold_housekeep(c, s.handle) })
 }

@@ -207,10 +207,13 @@ static void another_keeper_takes_over_from_a_dead_one(void **state)
 
 		put_total_in_doubt(fx);
 		keep_for(&churn, dead, life);
+		keep_for(&churn, next, US_PER_S);
+		assert_int_equal(totals_keeper_is_busy(next), totals_keeper_is_busy(dead));
 		keep_for(&churn, next, 2 * US_PER_MIN);
 		assert_true(totals_are_right(fx));
 		keep_for(&churn, next, 30 * US_PER_S);
 		assert_nothing_is_left(fx);
+		assert_false(totals_keeper_is_busy(next));
 	}
 	store_close(churn.store);
 }
