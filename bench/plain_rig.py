@@ -94,6 +94,7 @@ class Database:
             stack.callback(lambda: subprocess.run([tool, "wipe"], env=env, check=False))
         node = json.loads(subprocess.check_output([tool, "start", "1"], env=env))
         self.host, self.pid, self.port, self.control = node["host"], node["pid"], free_port(), free_port()
+        self.log = pathlib.Path(env["CASSANDRA_NODES_DIR"]) / "node1/log"
         self.threads: dict[str, float] = {}
         start(stack, HELPER, "proxy", f"{self.host}:{self.port}", f"{self.host}:9042", f"127.0.0.1:{self.control}")
         until(lambda: self.proxy("stats") is not None, "the proxy listens")
@@ -113,6 +114,10 @@ class Database:
         finally:
             self.proxy("memory?on=0")
             self.proxy("delay?ms=0")
+
+    def pauses_s(self) -> list[float]:
+        """Each garbage collection that has stopped the node for more than 200 ms."""
+        return [int(ms) / 1000 for ms in re.findall(r"GC in (\d+)ms", self.log.read_text())]
 
     def cpu_s(self) -> float:
         """Without the JIT, flushes and compactions.  Threads that have ended still count."""
