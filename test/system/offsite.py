@@ -171,6 +171,16 @@ class OffsiteStory(servers.Story):
         self.node.rpc("repo/gc")
         self.assertFalse(self.node.has(pin["cid"]))
 
+    def lose(self, pin):
+        """An inventory check can pin the blocks again before they are collected."""
+
+        def is_gone():
+            self.node.rpc("pin/rm", arg=pin["cid"])
+            self.node.rpc("repo/gc")
+            return not self.node.has(pin["cid"])
+
+        until(is_gone, "the node has lost it")
+
     def await_bytes(self, pin, owner="admin"):
         def is_back():
             headers = {"Pinfold-Owner": owner}

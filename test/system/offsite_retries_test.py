@@ -29,8 +29,7 @@ class Retries(OffsiteStory):
         self.sync()
 
     def lose_pin(self):
-        self.node.rpc("pin/rm", arg=self.pin["cid"])
-        self.collect(self.pin)
+        self.lose(self.pin)
 
     def lose_block(self):
         block_file(self.node, self.node.ipfs("refs", self.pin["cid"]).split()[0]).unlink()

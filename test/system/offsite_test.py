@@ -102,7 +102,7 @@ class Rules(OffsiteStory):
         self.sync()
         p.unpin(removed["id"])
         p.cli("deny", "add", denied["cid"])
-        self.node.rpc("pin/rm", arg=denied["cid"])
+        self.lose(denied)
         self.collect(removed)
         p.pin(removed["cid"], p.owner_key("other"))
         self.sync()
