@@ -97,6 +97,7 @@ foreach name, t : {
   'origins_neighbours': ['origins_test.py', ['Neighbours'], ['once', 'more']],
   'origins_large': ['origins_test.py', ['LargeFile'], ['once', 'full']],
   'offsite': ['offsite_test.py', ['Basics'], ['once']],
+  'kubo_tool': ['kubo_tool_test.py', [], ['once', 'more']],
   'offsite_rules': ['offsite_test.py', ['Rules'], ['once', 'more']],
   'offsite_recovery': ['offsite_test.py', ['Repair', 'FireDrill'], ['once', 'more']],
   'offsite_retries': ['offsite_retries_test.py', ['Retries'], ['once', 'more']],
