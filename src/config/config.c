@@ -16,6 +16,7 @@
 #include "config/config_kubo.h"
 #include "config/nearest.h"
 #include "config/option_value.h"
+#include "config/service_links.h"
 #include "model/duration.h"
 #include "model/pin.h"
 #include "model/s3_address.h"
@@ -306,9 +307,9 @@ static const char *env_value(const char *const *env, const char *name)
 {
 	size_t n = strlen(name);
 
-	for (; env && *env; env++)
-		if (!strncmp(*env, name, n) && (*env)[n] == '=')
-			return *env + n + 1;
+	for (const char *const *entry = env; entry && *entry; entry++)
+		if (!strncmp(*entry, name, n) && (*entry)[n] == '=')
+			return is_service_link(*entry, env) ? NULL : *entry + n + 1;
 	return NULL;
 }
 
@@ -641,16 +642,6 @@ bool config_load(const struct config_input *in, struct arena *mem, struct config
 	return !l.failed;
 }
 
-/* PINFOLD_TOOLS is for the scripts in tools/.  And Kubernetes gives each pod some variables for
- * every Service; of one called pinfold these: PINFOLD_SERVICE_HOST, PINFOLD_SERVICE_PORT_HTTP,
- * PINFOLD_PORT, PINFOLD_PORT_9480_TCP_ADDR. */
-static bool is_for_others(const char *name)
-{
-	return !strcmp(name, "PINFOLD_TOOLS") || !strncmp(name, "PINFOLD_SERVICE_", 16) ||
-	       !strcmp(name, "PINFOLD_PORT") ||
-	       (!strncmp(name, "PINFOLD_PORT_", 13) && name[13] >= '0' && name[13] <= '9');
-}
-
 void config_strangers(const char *const *env, struct buf *out)
 {
 	static const char *const others[] = { "PINFOLD_CONFIG", "PINFOLD_SERVER", "PINFOLD_KEY",
@@ -669,16 +660,16 @@ void config_strangers(const char *const *env, struct buf *out)
 	}
 	for (size_t i = 0; i < ARRAY_LEN(others); i++)
 		names[n++] = others[i];
-	for (; env && *env; env++) {
+	for (const char *const *entry = env; entry && *entry; entry++) {
 		const char *name, *near;
 		bool known = false;
 
-		if (strncmp(*env, "PINFOLD_", 8) != 0)
+		if (strncmp(*entry, "PINFOLD_", 8) != 0 || is_service_link(*entry, env))
 			continue;
-		name = (const char *)arena_copy(mem, SLICE_OF(*env, strcspn(*env, "="))).ptr;
+		name = (const char *)arena_copy(mem, SLICE_OF(*entry, strcspn(*entry, "="))).ptr;
 		for (size_t i = 0; i < n && !known; i++)
 			known = !strcmp(names[i], name);
-		if (known || is_for_others(name))
+		if (known || !strcmp(name, "PINFOLD_TOOLS")) /* that is for the scripts in tools/ */
 			continue;
 		near = nearest(name, names, n);
 		buf_printf(out, "%s: unknown option%s%s%s\n", name, near ? "; did you mean " : "",

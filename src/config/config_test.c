@@ -418,6 +418,27 @@ static void strangers_in_the_environment_are_told(void **state)
 						     "PINFOLD_PORT_OF_CALL: unknown option\n");
 }
 
+static void the_variables_of_any_kubernetes_service_are_ignored(void **state)
+{
+	struct fixture *f = *state;
+	const char *const *env =
+		LIST("HOME=/home/x", "PINFOLD_GATEWAY_SERVICE_HOST=10.0.0.5", "PINFOLD_GATEWAY_SERVICE_PORT=80",
+		     "PINFOLD_GATEWAY_PORT=tcp://10.0.0.5:80", "PINFOLD_GATEWAY_PORT_80_TCP_PROTO=tcp",
+		     "PINFOLD_STORE_SCYLLA_SERVICE_HOST=10.0.0.6",
+		     "PINFOLD_STORE_SCYLLA_PORT=tcp://10.0.0.6:9042", "PINFOLD_API_PORT=80");
+
+	assert_true(load(f, NULL, env, NULL));
+	assert_int_equal(f->result.config.store.scylla.port, 9042);
+	config_strangers(env, &f->problems);
+	assert_true(slice_starts_with(buf_slice(&f->problems), "PINFOLD_API_PORT: unknown option"));
+	assert_int_equal(slice_count(buf_slice(&f->problems), '\n'), 1);
+	assert_true(load(f, NULL,
+			 LIST("HOME=/home/x", "PINFOLD_STORE_SCYLLA_SERVICE_HOST=10.0.0.6",
+			      "PINFOLD_STORE_SCYLLA_PORT=9142"),
+			 NULL));
+	assert_int_equal(f->result.config.store.scylla.port, 9142);
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 int main(void)
@@ -427,6 +448,7 @@ int main(void)
 		TEST(flag_wins_over_environment_over_file_over_default),
 		TEST(what_is_refused_names_option_value_source_and_what_is_allowed),
 		TEST(all_mistakes_are_found_in_one_run),
+		TEST(the_variables_of_any_kubernetes_service_are_ignored),
 		TEST(secrets_come_from_files_and_the_environment_but_no_flag),
 		TEST(kubo_nodes_are_urls_or_objects),
 		TEST(the_file_of_the_data_directory_is_found),

@@ -16,6 +16,7 @@ config = declare_dependency(
     'nearest.c',
     'option_value.c',
     'service_json.c',
+    'service_links.c',
     include_directories: inc, dependencies: config_needs),
   include_directories: inc, dependencies: config_needs)
 
