@@ -1,5 +1,7 @@
 #include "cli/cql_session.h"
 
+#include "config/scylla_hosts.h"
+
 enum exit_code cluster_cql_config(struct invocation *in, struct texts hosts, struct config *out)
 {
 	struct config_result result;
@@ -9,9 +11,11 @@ enum exit_code cluster_cql_config(struct invocation *in, struct texts hosts, str
 		fprintf(stderr, "pinfold: %s\n", err.text);
 		return EXIT_USAGE;
 	}
-	*out = result.config;
 	if (hosts.n > 0)
-		out->store.scylla.hosts = hosts;
+		result.config.store.scylla.hosts = hosts;
+	if (!scylla_hosts_take_port(&result, in->mem, &err))
+		return usage_error(in, "%s", err.text);
+	*out = result.config;
 	if (out->store.scylla.hosts.n == 0)
 		return usage_error(in, "--scylla-hosts must name at least one database node");
 	return EXIT_DONE;

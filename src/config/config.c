@@ -16,6 +16,7 @@
 #include "config/config_kubo.h"
 #include "config/nearest.h"
 #include "config/option_value.h"
+#include "config/scylla_hosts.h"
 #include "config/service_links.h"
 #include "model/duration.h"
 #include "model/pin.h"
@@ -457,7 +458,10 @@ static void check_scylla_times(struct load *l, const struct config_scylla *c)
 static void check_scylla(struct load *l)
 {
 	const struct config_scylla *c = &l->out->config.store.scylla;
+	struct err why;
 
+	if (!scylla_hosts_take_port(l->out, l->mem, &why))
+		problem(l, "%s", why.text);
 	if (l->out->config.store.kind == STORE_SCYLLA && c->hosts.n == 0)
 		problem(l, "store.scylla.hosts: at least one database node is required, such as "
 			   "--scylla-hosts 10.0.0.1");

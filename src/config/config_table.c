@@ -282,7 +282,8 @@ const struct option_row option_rows[] = {
 	SIZE("store.rocksdb.write_buffer", store.rocksdb_write_buffer, "32MiB", "1MiB", "16GiB",
 	     "Total size of the write buffers. It also bounds the log that is replayed at start."),
 	ROW("store.scylla.hosts", LIST, store.scylla.hosts, "",
-	    .help = "Database nodes to contact first. The others are discovered."),
+	    .help = "Database nodes to contact first, as HOST or HOST:PORT. The others are "
+		    "discovered."),
 	INT("store.scylla.port", store.scylla.port, "9042", "1", "65535",
 	    "CQL port of all database nodes."),
 	ROW("store.scylla.keyspace", TEXT, store.scylla.keyspace, "ipfs_pins",

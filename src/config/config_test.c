@@ -422,8 +422,9 @@ static void the_variables_of_any_kubernetes_service_are_ignored(void **state)
 {
 	struct fixture *f = *state;
 	const char *const *env =
-		LIST("HOME=/home/x", "PINFOLD_GATEWAY_SERVICE_HOST=10.0.0.5", "PINFOLD_GATEWAY_SERVICE_PORT=80",
-		     "PINFOLD_GATEWAY_PORT=tcp://10.0.0.5:80", "PINFOLD_GATEWAY_PORT_80_TCP_PROTO=tcp",
+		LIST("HOME=/home/x", "PINFOLD_GATEWAY_SERVICE_HOST=10.0.0.5",
+		     "PINFOLD_GATEWAY_SERVICE_PORT=80", "PINFOLD_GATEWAY_PORT=tcp://10.0.0.5:80",
+		     "PINFOLD_GATEWAY_PORT_80_TCP_PROTO=tcp",
 		     "PINFOLD_STORE_SCYLLA_SERVICE_HOST=10.0.0.6",
 		     "PINFOLD_STORE_SCYLLA_PORT=tcp://10.0.0.6:9042", "PINFOLD_API_PORT=80");
 
@@ -439,6 +440,30 @@ static void the_variables_of_any_kubernetes_service_are_ignored(void **state)
 	assert_int_equal(f->result.config.store.scylla.port, 9142);
 }
 
+static void a_database_host_may_have_the_port(void **state)
+{
+	struct fixture *f = *state;
+	const struct config_scylla *c = &f->result.config.store.scylla;
+	const char *const *env = LIST("HOME=/home/x");
+
+	assert_true(
+		load(f, NULL, env, LIST("store.scylla.hosts", "db1:9142,[::1]:9142,fd00::2,db4")));
+	assert_int_equal(c->port, 9142);
+	assert_string_equal(c->hosts.items[0], "db1");
+	assert_string_equal(c->hosts.items[1], "::1");
+	assert_string_equal(c->hosts.items[2], "fd00::2");
+	assert_string_equal(c->hosts.items[3], "db4");
+	assert_true(
+		load(f, NULL, env, LIST("store.scylla.hosts", "a:1", "store.scylla.port", "1")));
+	assert_false(
+		load(f, NULL, env, LIST("store.scylla.hosts", "a:1", "store.scylla.port", "2")));
+	assert_non_null(strstr(f->err.text, "differs from store.scylla.port, 2"));
+	assert_false(load(f, NULL, env, LIST("store.scylla.hosts", "a:1,b:2")));
+	assert_non_null(strstr(f->err.text, "\"b:2\" differs from store.scylla.port, 1 (a:1)"));
+	assert_false(load(f, NULL, env, LIST("store.scylla.hosts", "a:cql")));
+	assert_non_null(strstr(f->err.text, "is not HOST or HOST:PORT"));
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 int main(void)
@@ -448,6 +473,7 @@ int main(void)
 		TEST(flag_wins_over_environment_over_file_over_default),
 		TEST(what_is_refused_names_option_value_source_and_what_is_allowed),
 		TEST(all_mistakes_are_found_in_one_run),
+		TEST(a_database_host_may_have_the_port),
 		TEST(the_variables_of_any_kubernetes_service_are_ignored),
 		TEST(secrets_come_from_files_and_the_environment_but_no_flag),
 		TEST(kubo_nodes_are_urls_or_objects),

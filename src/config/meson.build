@@ -15,6 +15,7 @@ config = declare_dependency(
     'listen_address.c',
     'nearest.c',
     'option_value.c',
+    'scylla_hosts.c',
     'service_json.c',
     'service_links.c',
     include_directories: inc, dependencies: config_needs),
