@@ -34,6 +34,7 @@ store = declare_dependency(
     'recount_claims.c',
     'registry.c',
     'requests.c',
+    'departures.c',
     'roster.c',
     'scan.c',
     'shares.c',

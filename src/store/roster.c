@@ -7,6 +7,7 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "store/departures.h"
 
 #define NAME_SUFFIX "/member"
 #define ID_LEN      17 /* of a holder: 16 hex digits and a space, then its address */
@@ -24,8 +25,11 @@ struct roster {
 	_Atomic int64_t held_until; /* mono; no other server can evict this one before */
 	_Atomic int64_t
 		doubted_until; /* mono; memos from before a lapse of the lease may be left */
-	pthread_mutex_t lock;  /* of writing `view`, and of reading it on other threads */
+	struct departures departures;
+	struct server_loss unpublished; /* until the view is updated */
+	pthread_mutex_t lock; /* of `loss`, of writing `view`, and of reading it on other threads */
 	struct roster_view view;
+	struct server_loss loss;
 };
 
 uint64_t roster_shards(uint64_t present, unsigned member)
@@ -78,6 +82,20 @@ void roster_view(struct roster *m, struct roster_view *out)
 	pthread_mutex_unlock(&m->lock);
 }
 
+static void move_loss(struct server_loss *from, struct server_loss *to)
+{
+	if (from->servers > to->servers)
+		*to = *from;
+	from->servers = 0;
+}
+
+void roster_take_loss(struct roster *m, struct server_loss *loss)
+{
+	pthread_mutex_lock(&m->lock);
+	move_loss(&m->loss, loss);
+	pthread_mutex_unlock(&m->lock);
+}
+
 static uint64_t owned_shards(void *m)
 {
 	return atomic_load(&((struct roster *)m)->shards);
@@ -112,7 +130,7 @@ static unsigned number_of(struct slice name)
 									: MEMBER_NONE;
 }
 
-static struct slice address_of(const struct lease *lease)
+struct slice roster_address_of(const struct lease *lease)
 {
 	struct slice address = lease->holder;
 
@@ -209,7 +227,7 @@ static bool join(struct roster *m, const struct lease *leases[MEMBERS_MAX], stru
 		if (!leases[i])
 			no = i;
 	for (unsigned i = 0; i < MEMBERS_MAX && !m->has_joined; i++)
-		if (leases[i] && slice_eq_str(address_of(leases[i]), m->options.address))
+		if (leases[i] && slice_eq_str(roster_address_of(leases[i]), m->options.address))
 			no = i;
 	if (no == MEMBER_NONE)
 		return err_set(err, ERR_EXHAUSTED,
@@ -278,7 +296,7 @@ static bool release_dead(struct roster *m, const struct lease *leases[MEMBERS_MA
 		if (!leases[no])
 			log_warn("server %.*s did not renew its lease; the other servers take over "
 				 "its CIDs",
-				 SLICE_FMT(address_of(lease)));
+				 SLICE_FMT(roster_address_of(lease)));
 	}
 	return true;
 }
@@ -310,15 +328,27 @@ static void update_view(struct roster *m, const struct lease *const leases[MEMBE
 
 		if (leases[no])
 			snprintf(address, sizeof(address), "%.*s",
-				 SLICE_FMT(address_of(leases[no])));
+				 SLICE_FMT(roster_address_of(leases[no])));
 		view->present |= (uint64_t)(leases[no] != NULL) << no;
 		changed |= strcmp(address, view->addresses[no]) != 0;
 		memcpy(view->addresses[no], address, sizeof(address));
 	}
 	view->version += changed;
+	move_loss(&m->unpublished, &m->loss);
 	pthread_mutex_unlock(&m->lock);
 	set_shards(m, roster_shards(view->present, self),
 		   was_empty && __builtin_popcountll(view->present) == 1);
+}
+
+static bool read_and_observe(struct roster *m, const struct lease *leases[MEMBERS_MAX],
+			     struct arena *mem, struct err *err)
+{
+	const int64_t now = clock_mono_us(m->options.clock);
+
+	if (!read_leases(m, leases, mem, err))
+		return false;
+	departures_observe(&m->departures, leases, now, m->options.lease_us, &m->unpublished);
+	return true;
 }
 
 bool roster_step(struct roster *m, int64_t *due_us, struct err *err)
@@ -328,10 +358,11 @@ bool roster_step(struct roster *m, int64_t *due_us, struct err *err)
 	int64_t now = clock_mono_us(m->options.clock);
 
 	*due_us = now + m->options.lease_us / 10;
-	if (!renew_first(m, mem, err) || !read_leases(m, leases, mem, err) ||
+	if (!renew_first(m, mem, err) || !read_and_observe(m, leases, mem, err) ||
 	    !keep_own(m, leases, mem, err) || !release_dead(m, leases, now, mem, err)) {
 		/* The others probably cannot renew either. */
 		memset(m->watches, 0, sizeof(m->watches));
+		m->departures.was_interrupted = true;
 		return err_wrap(err, "cannot update the cluster's members");
 	}
 	update_view(m, leases);

@@ -33,6 +33,14 @@ struct roster_view {
 	char addresses[MEMBERS_MAX][MEMBER_ADDRESS_MAX + 1];
 };
 
+struct server_loss {      /* a server has left without handing over its shards */
+	unsigned servers; /* that were active before; 0: there is no loss */
+	char address[MEMBER_ADDRESS_MAX + 1];
+};
+
+/* The address in a member's lease.  Pure. */
+struct slice roster_address_of(const struct lease *lease);
+
 /* The shards of a member among those present; 0 if it is not present.  Pure. */
 uint64_t roster_shards(uint64_t present, unsigned member);
 
@@ -54,6 +62,9 @@ bool roster_leave(struct roster *m, struct err *err) MUST_CHECK;
 
 /* The current view.  Any thread. */
 void roster_view(struct roster *m, struct roster_view *out);
+
+/* Raises *loss to the losses since the last call.  A later roster_view() lacks those servers.  Any thread. */
+void roster_take_loss(struct roster *m, struct server_loss *loss);
 
 /* The shards of this server, as a source for roles.  Any thread. */
 struct shard_source roster_shard_source(struct roster *m);

@@ -1,5 +1,7 @@
 #include "store/roster.h"
 
+#include <stdio.h>
+
 #include "service/store_test.h"
 
 #define LEASE_US (10 * US_PER_S)
@@ -90,6 +92,91 @@ static void leaving_and_restarting_need_no_wait(void **state)
 	assert_int_equal(step(restarted), UINT32_MAX);
 	assert_true(roster_leave(b, &err));
 	assert_int_equal(step(restarted), SHARDS_ALL);
+}
+
+#define RUN(t, seconds, ...) run(t, seconds, (struct roster *[]){ __VA_ARGS__, NULL })
+
+/* Steps the servers once a second, and returns the highest loss that any of them reports. */
+static struct server_loss run(struct test_store *t, int seconds, struct roster *const *servers)
+{
+	struct server_loss loss = { 0 };
+
+	for (int i = 0; i < seconds; i++, t->now += US_PER_S) {
+		for (struct roster *const *m = servers; *m; m++) {
+			assert_true(step(*m));
+			roster_take_loss(*m, &loss);
+		}
+	}
+	return loss;
+}
+
+static void only_a_server_that_does_not_hand_over_is_a_loss(void **state)
+{
+	struct test_store *t = *state;
+	CLEANUP(roster_free) struct roster *a = server(t, "http://a");
+	CLEANUP(roster_free) struct roster *b = server(t, "http://b");
+	CLEANUP(roster_free) struct roster *c = server(t, "http://c");
+	CLEANUP(roster_free) struct roster *d = server(t, "http://d");
+	CLEANUP(roster_free) struct roster *restarted = server(t, "http://b");
+	struct server_loss loss;
+	struct err err;
+
+	assert_int_equal(RUN(t, 20, a, b, c, d).servers, 0);
+	assert_true(roster_leave(d, &err));
+	assert_int_equal(RUN(t, 20, a, b, c).servers, 0);
+	assert_int_equal(RUN(t, 5, a, c).servers, 0);
+	assert_int_equal(RUN(t, 20, a, restarted, c).servers, 0);
+	loss = RUN(t, 20, a, restarted);
+	assert_int_equal(loss.servers, 3);
+	assert_string_equal(loss.address, "http://c");
+	assert_int_equal(RUN(t, 20, a, restarted).servers, 0);
+}
+
+/* Any servers die together, and any of them get a successor at a random time, with the same or a new
+ * address.  The survivors may be none. */
+static void a_loss_counts_the_servers_before_it_and_no_successor(void **state)
+{
+	struct test_store *t = *state;
+
+	for (int round = 0; round < 300; round++) {
+		const unsigned n = 2 + (unsigned)(rand_u64(&t->rand.base) % 3);
+		struct roster *first[5] = { 0 }, *running[5] = { 0 }, *successors[4] = { 0 };
+		unsigned joins_at[4], n_running = 0, reported = 0;
+		char addresses[8][24];
+		struct err err;
+
+		for (unsigned i = 0; i < 8; i++)
+			snprintf(addresses[i], sizeof(addresses[i]), "http://%d-%u", round, i);
+		for (unsigned i = 0; i < n; i++)
+			first[i] = server(t, addresses[i]);
+		run(t, 5 + round % 4, first);
+		for (unsigned i = 0; i < n; i++) {
+			const uint64_t fate = rand_u64(&t->rand.base);
+
+			joins_at[i] = (unsigned)(fate >> 8 & 0xffff) % 6 + 1;
+			if (fate % 4 == 0)
+				running[n_running++] = first[i];
+			else if (fate % 4 > 1 || i == 0)
+				successors[i] = server(t, addresses[fate % 2 ? i : i + 4]);
+		}
+		for (unsigned second = 0; second < 25; second++) {
+			const unsigned servers = run(t, 1, running).servers;
+
+			reported = servers > reported ? servers : reported;
+			for (unsigned i = 0; i < n; i++)
+				if (successors[i] && joins_at[i] == second)
+					running[n_running++] = successors[i];
+		}
+		assert_in_range(reported, 0, n);
+		if (n_running < n)
+			assert_int_equal(reported, n);
+		for (unsigned i = 0; i < n_running; i++)
+			assert_true(roster_leave(running[i], &err));
+		for (unsigned i = 0; i < n; i++) {
+			roster_free(first[i]);
+			roster_free(successors[i]);
+		}
+	}
 }
 
 static uint64_t settled(struct roster *m)
@@ -243,6 +330,8 @@ int main(void)
 		CASE(a_restarted_member_has_no_memos_to_doubt),
 		cmocka_unit_test(after_an_outage_all_members_keep_their_shards_and_settle),
 		CASE(leaving_and_restarting_need_no_wait),
+		CASE(only_a_server_that_does_not_hand_over_is_a_loss),
+		CASE(a_loss_counts_the_servers_before_it_and_no_successor),
 		cmocka_unit_test(a_renewal_that_falls_due_during_the_read_gets_a_second_try),
 	};
 
