@@ -990,7 +990,8 @@ const struct command commands[] = {
 	{ "status", "", "Show what needs attention, the server and the owner's usage.",
 	  "An operator gets the items of the whole service, and anybody else those of the owner.", cmd_status,
 	  TO_SERVER, .options = { { "check", NULL, "Exit with status 1 if an item is critical." },
-				  { "strict", NULL, "As --check, but also fail on a warning." } } },
+				  { "strict", NULL, "As --check, but also fail on a warning." },
+				  { "dismiss", "CODE", "Dismiss servers_missing first, if the server will not return." } } },
 	{ "slo", "", "Show the service level objectives over the last 30 minutes.",
 	  "The objectives cover the time from request to pinned, the time that nodes take to pin, "
 	  "missing or surplus copies, and whether one hash range of CIDs gets far more requests "

@@ -1,4 +1,5 @@
 /* Connects the attention list to the other parts of a server. */
+#include "base/log.h"
 #include "config/config_gateway.h"
 #include "server/process.h"
 
@@ -19,6 +20,11 @@ static struct backlog_sample count_backlog(void *server)
 	sample.is_counted = state.totals.is_current;
 	sample.is_estimate = shards < SHARDS;
 	return sample;
+}
+
+static unsigned count_servers(void *server)
+{
+	return ((struct server *)server)->counting.servers;
 }
 
 static void report_database(void *server, struct findings *found)
@@ -60,6 +66,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.held_back = api->orders.held_back,
 		.copies = count_backlog,
 		.unplaced = api->orders.unplaced,
+		.servers = s->clustered ? count_servers : NULL,
 		.database = s->cluster_store ? report_database : NULL,
 		.report_id = s->cluster_store ? job_watch_id(s->job_watch) : NULL,
 		.worker_jobs = list_worker_jobs,
@@ -68,16 +75,21 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 	api->attention = s->attention;
 }
 
-static bool step(void *attention, int64_t until_us UNUSED, int64_t *due_us, struct err *err UNUSED)
+static bool step(void *server, int64_t until_us UNUSED, int64_t *due_us, struct err *err)
 {
-	*due_us = attention_step(attention);
+	struct server *s = server;
+
+	/* The next step repeats it, and the checks report a store that fails. */
+	if (!membership_store_loss(s, err))
+		log_err(LOG_DEBUG, err, "cannot update the record of a lost server");
+	*due_us = attention_step(s->attention);
 	return true;
 }
 
 bool attention_thread_start(struct server *s, struct err *err)
 {
 	const struct role_thread_options options = {
-		.name = "attention", .role = s->attention, .step = step, .clock = &s->clock
+		.name = "attention", .role = s, .step = step, .clock = &s->clock
 	};
 
 	return role_thread_start(&options, &s->attention_thread, err);

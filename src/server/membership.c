@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "server/process.h"
+#include "service/lost_server.h"
 
 /* The URL of the listener, with the host name for an address that stands for all interfaces. */
 static const char *own_address(struct server *s)
@@ -137,4 +138,25 @@ bool membership_view(void *server, struct roster_view *out)
 	if (members)
 		roster_view(members, out);
 	return members != NULL;
+}
+
+bool membership_store_loss(struct server *s, struct err *err)
+{
+	struct roster *members = s->members;
+	struct roster_view view;
+
+	if (!members)
+		return true;
+	roster_take_loss(members, &s->unstored_loss);
+	roster_view(members, &view);
+	if (s->unstored_loss.servers == 0 && view.version == s->losses_version)
+		return true;
+	if (!lost_server_update(s->store,
+				(struct lost_server){ .loss = s->unstored_loss,
+						      .noticed_at = clock_wall_us(&s->clock) },
+				(unsigned)__builtin_popcountll(view.present), err))
+		return false;
+	s->unstored_loss.servers = 0;
+	s->losses_version = view.version;
+	return true;
 }

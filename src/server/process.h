@@ -64,7 +64,9 @@ struct server {
 	struct transfer_threads *transfers;
 	struct cache *accounts; /* whether owners are restricted for debt */
 	struct roster *_Atomic members;
-	uint64_t members_version; /* that was followed last */
+	uint64_t members_version;         /* that was followed last */
+	struct server_loss unstored_loss; /* the attention thread's, as is the next */
+	uint64_t losses_version; /* of the members, when the stored loss was last updated */
 	_Atomic uint64_t shards;
 	struct role_thread *fleet_thread, *members_thread, *peers_thread;
 	struct role_thread *reconciler_thread, *ttl_thread, *worker_thread;
@@ -164,6 +166,10 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 bool attention_thread_start(struct server *s, struct err *err) MUST_CHECK;
 
 /* ---- membership.c ---- */
+
+/* Updates the record of a lost server after a change of the members.  It must not delay the renewal
+ * of the lease, so the attention thread calls it. */
+bool membership_store_loss(struct server *s, struct err *err) MUST_CHECK;
 
 /* The shards of this server; all if it is not clustered. */
 struct shard_source membership_shards(struct server *s);

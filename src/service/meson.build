@@ -68,6 +68,7 @@ service = declare_dependency(
     'job_reports.c',
     'keys.c',
     'lost_found.c',
+    'lost_server.c',
     'node_checks.c',
     'node_findings.c',
     'number_setting.c',
@@ -103,7 +104,7 @@ service = declare_dependency(
   include_directories: inc, dependencies: service_needs)
 
 foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'forgotten', 'holds', 'instance', 'keys',
-  'job_reports', 'node_checks', 'op_log', 'allowance', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
+  'job_reports', 'lost_server', 'node_checks', 'op_log', 'allowance', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')
 endforeach

@@ -27,6 +27,7 @@ ITEMS = {
     "PinfoldInvoicesBlocked": "invoices_failing",
     "PinfoldSecretsFailing": "jobs_failing",
     "PinfoldClusterNodeDown": "database_nodes_down",
+    "PinfoldServerDown": "servers_missing",
     "PinfoldServerCutOff": "jobs_failing",
     "PinfoldWorkerDown": "nodes_down",
     "PinfoldWorkerDisconnected": "nodes_down",
@@ -39,10 +40,8 @@ WITHOUT_ITEM = {
         "PinfoldBudgetBurnFast", "PinfoldBudgetBurnMedium", "PinfoldBudgetBurnSlow"],
     "It reports past damage. Damage that is not repaired is an item.": ["PinfoldBlocksDamaged"],
     "Messages are only hints, so the store repeats the work of a dead letter.": ["PinfoldDeadLetters"],
-    "Only Prometheus knows which servers should run. The others take over.": [
-        "PinfoldServerDown", "PinfoldShardsUncovered"],
     "No server answers, so `pinfold status` fails.": ["PinfoldDown"],
-    "It concerns the configuration of Prometheus.": ["PinfoldMetricsAbsent"],
+    "It concerns the configuration of Prometheus.": ["PinfoldMetricsAbsent", "PinfoldShardsUncovered"],
 }
 
 

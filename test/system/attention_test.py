@@ -12,7 +12,7 @@ import time
 import node_faults
 import servers
 from attention import SCENARIOS, Installation, OnScylla, items, metric, operator_key, scenarios, text_of
-from distributed import Worker
+from distributed import Member, Worker
 from lost_found_test import FOUND, plant
 from mail_test import PASSWORD, SENDER, USER, MailServer
 from node_errors_test import ERROR, FailingProxy
@@ -356,6 +356,45 @@ class Database(OnScylla):
         yield "owner_pins_v5"
         self.scylla.order("timeouts 100000")
         self.set_clock_ahead(2 * HOUR)
+
+
+class WithServers(Installation):
+    def two_servers(self):
+        self.scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1)
+        self.addCleanup(self.scylla.stop)
+        self.p = None
+        self.p = self.add_server("first")
+        return self.add_server("second")
+
+    def add_server(self, name):
+        replication = "{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}"
+        server = Member(self.dir / self._testMethodName / name, self.p, scylla_hosts="127.0.0.1",
+                        scylla_port=self.scylla.port, scylla_replication=replication, planner_poll="1s",
+                        cluster_lease="4s").start()
+        self.addCleanup(server.kill)
+        return server
+
+
+@scenarios
+class Servers(WithServers):
+    def servers_missing(self):
+        second = self.two_servers()
+        second.kill()
+        yield f"2 were active until {second.url} left"
+        self.p.cli("status", "--check", "--strict", code=1)
+        self.assertIn("Only servers_missing", self.p.cli("status", "--dismiss", "nodes_down", code=1).stderr)
+        self.as_printed()
+
+    def test_the_warning_outlasts_a_restart_and_ends_with_any_other_server(self):
+        self.two_servers().kill()
+        until(lambda: "servers_missing" in items(self.p), "the loss is noticed")
+        self.p.stop()
+        self.assertIn("servers_missing", items(self.p.start()))
+        third = self.add_server("third")
+        until(lambda: "servers_missing" not in items(self.p) | items(third), "the server is replaced")
+        stays(lambda: "servers_missing" not in items(self.p), "no server warns", 2)
+        third.stop()
+        stays(lambda: "servers_missing" not in items(self.p), "a server that hands over is not missed", 6)
 
 
 @scenarios

@@ -125,6 +125,11 @@ enum exit_code cmd_status(struct invocation *in)
 	CLEANUP(json) json_t *summary = NULL;
 	enum exit_code code = client_open(in, &client);
 
+	if (!code && is_given(in, "dismiss"))
+		code = client_call(&client, "DELETE",
+				   arena_printf(in->mem, "/v1/attention/%s",
+						client_escape(&client, given(in, "dismiss"))),
+				   NULL, NULL);
 	if (!code)
 		code = client_call(&client, "GET", "/v1/status", NULL, &status);
 	if (!code)

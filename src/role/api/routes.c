@@ -59,6 +59,8 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/usage", ACTION_USAGE_READ, false, v1_usage },
 	{ METHOD_GET, "/v1/status", ACTION_STATUS_READ, false, v1_status },
 	{ METHOD_GET, "/v1/attention", ACTION_STATUS_READ, false, v1_attention },
+	{ METHOD_DELETE, "/v1/attention/{code}", ACTION_CLUSTER_WRITE, false, v1_dismiss_attention,
+	  REPEAT_SAME },
 	{ METHOD_GET, "/v1/peers", ACTION_STATUS_READ, false, v1_list_peers },
 	{ METHOD_POST, "/v1/peers", ACTION_CLUSTER_WRITE, false, v1_add_peer, REPEAT_SAME },
 	{ METHOD_GET, "/v1/peers/{peer}", ACTION_STATUS_READ, false, v1_get_peer },

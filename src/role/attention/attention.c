@@ -45,6 +45,7 @@ static const struct check {
 	{ .name = "drains", .run = check_drains, .every_us = USUAL_US },
 	{ .name = "held work", .run = check_holds, .every_us = URGENT_US },
 	{ .name = "store", .run = check_store, .every_us = URGENT_US },
+	{ .name = "servers", .run = check_servers, .every_us = USUAL_US },
 	{ .name = "off-site copy", .run = check_offsite, .every_us = URGENT_US },
 	{ .name = "backlog", .run = check_backlog, .every_us = URGENT_US },
 	{ .name = "owners", .run = check_owners, .every_us = USUAL_US },

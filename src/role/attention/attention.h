@@ -41,6 +41,8 @@ struct attention_options { /* what they point to outlives the list */
 	uint64_t (*held_back)(void *ctx);
 	struct backlog_sample (*copies)(void *ctx);
 	struct unplaced_seen (*unplaced)(void *ctx, size_t max, struct arena *mem);
+	/* The number of active servers.  NULL outside a cluster. */
+	unsigned (*servers)(void *ctx);
 	/* Adds the items of a cluster store's database, without waiting for it.  May be NULL. */
 	void (*database)(void *ctx, struct findings *found);
 	/* Calls `each` with the failing jobs of each worker.  May be NULL. */

@@ -57,7 +57,7 @@ struct subject check_node_subject(const struct peer_row *node, struct arena *mem
 check_fn check_jobs, check_stored_jobs;
 
 /* check_service.c */
-check_fn check_holds, check_store, check_backlog;
+check_fn check_holds, check_store, check_servers, check_backlog;
 
 /* check_gateway.c */
 check_fn check_gateway_url, check_opt_outs;

@@ -2,6 +2,7 @@
 #include "backup/sender.h"
 #include "model/time_text.h"
 #include "role/attention/check.h"
+#include "service/lost_server.h"
 #include "service/recovery.h"
 
 #define BACKUP_OLD_US (26 * US_PER_H) /* a daily backup may be late */
@@ -128,6 +129,33 @@ bool check_store(struct check_step *step, struct err *err)
 	if (step->options->database)
 		step->options->database(step->options->ctx, step->found);
 	return !step->options->needs_backups || check_backup(step, err);
+}
+
+/* ---- the servers ---- */
+
+bool check_servers(struct check_step *step, struct err *err)
+{
+	const struct attention_options *o = step->options;
+	const unsigned active = o->servers ? o->servers(o->ctx) : 0;
+	struct lost_server lost;
+
+	if (active == 0)
+		return true;
+	step->reads++;
+	if (!lost_server_read(o->store, &lost, err))
+		return false;
+	if (active >= lost.loss.servers)
+		return true;
+	findings_add(step->found,
+		     (struct attention_finding){
+			     .code = ATTENTION_SERVERS_MISSING,
+			     .count = lost.loss.servers - active,
+			     .detail = arena_printf(step->mem,
+						    "%u were active until %s left without handing "
+						    "over its shards, at %s.",
+						    lost.loss.servers, lost.loss.address,
+						    time_of(lost.noticed_at, step->mem)) });
+	return true;
 }
 
 /* ---- the backlog ---- */

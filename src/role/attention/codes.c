@@ -128,6 +128,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.command = "pinfold pin ls --owner lost+found",
 		.needs_admin = true,
 	},
+	[ATTENTION_SERVERS_MISSING] = {
+		.name = "servers_missing",
+		.severity = SEVERITY_WARNING,
+		.one = "server is missing. Start it or a replacement, or dismiss this warning.",
+		.many = "servers are missing. Start them or replacements, or dismiss this warning.",
+		.command = "pinfold status --dismiss servers_missing",
+	},
 	[ATTENTION_NODES_DOWN] = {
 		.name = "nodes_down",
 		.severity = SEVERITY_WARNING,

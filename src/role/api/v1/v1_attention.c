@@ -2,6 +2,7 @@
 #include "backup/sender.h"
 #include "role/api/pin_json.h"
 #include "role/api/v1/v1_risks.h"
+#include "service/lost_server.h"
 
 #define SUMMARY_EXAMPLES 5
 
@@ -117,6 +118,22 @@ bool v1_attention(struct call *c, struct err *err)
 	json_key_bool(&w, "complete", list.complete);
 	json_end_object(&w);
 	return reply_json(c, 200);
+}
+
+bool v1_dismiss_attention(struct call *c, struct err *err)
+{
+	const char *code = attention_kind(ATTENTION_SERVERS_MISSING)->name;
+	struct store *store = c->api->options.store;
+
+	if (!slice_eq_str(c->params[0], code))
+		return reply_error(c, API_INVALID,
+				   "Only servers_missing can be dismissed. Every other item ends "
+				   "when its cause is removed.");
+	if (!lost_server_dismiss(store, err))
+		return false;
+	order_log(c, "dismiss", code, "", "");
+	reply_when_durable(c, store_mark(store));
+	return reply_empty(c, 204);
 }
 
 static void write_danger(struct json_writer *w, const char *key, struct attention_items items,
