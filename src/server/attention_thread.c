@@ -3,25 +3,6 @@
 #include "config/config_gateway.h"
 #include "server/process.h"
 
-/* Each server counts its own shards, over which the keyed hash spreads copies evenly. */
-static struct backlog_sample count_backlog(void *server)
-{
-	struct server *s = server;
-	const struct shard_source source = membership_shards(s);
-	const unsigned shards = (unsigned)__builtin_popcountll(shards_owned(&source));
-	struct backlog_sample sample = { .at_us = clock_mono_us(&s->clock) };
-	struct reconciler_state state;
-
-	if (shards == 0)
-		return sample;
-	reconciler_state(s->reconciler, &state);
-	sample.waiting = state.totals.missing * SHARDS / shards;
-	sample.pinned = state.totals.actual * SHARDS / shards;
-	sample.is_counted = state.totals.is_current;
-	sample.is_estimate = shards < SHARDS;
-	return sample;
-}
-
 static unsigned count_servers(void *server)
 {
 	return ((struct server *)server)->counting.servers;
@@ -64,7 +45,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.gateway_url_problem = config_gateway_url_problem(s->config, s->mem),
 		.gateway_serves_stored = *s->config->gateway.listen && api->gateway.serves_stored,
 		.held_back = api->orders.held_back,
-		.copies = count_backlog,
+		.copies = summaries_copies,
 		.unplaced = api->orders.unplaced,
 		.servers = s->clustered ? count_servers : NULL,
 		.database = s->cluster_store ? report_database : NULL,

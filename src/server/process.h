@@ -138,6 +138,9 @@ void nodes_offer(struct server *s, struct api_options *api);
 /* Sets the API's callbacks for what is known by shard, whose context is the server. */
 void summaries_offer(struct api_orders *orders);
 
+/* The copies of all servers, for attention_options.copies. */
+struct backlog_sample summaries_copies(void *server);
+
 /* For hub_options.summarize. */
 void summaries_answer(void *server, const PbSummaryQuery *query, PbSummary *out, struct arena *mem);
 

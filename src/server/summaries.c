@@ -3,6 +3,7 @@
 
 #include "server/process.h"
 
+typedef Pinfold__V1__ShardCopies PbShardCopies;
 typedef Pinfold__V1__SloSample PbSloSample;
 
 struct gathered {
@@ -120,6 +121,43 @@ static struct unplaced_seen unplaced(void *server, size_t max, struct arena *mem
 static void sweeps(void *server, struct reconciler_state *out)
 {
 	reconciler_state(((struct server *)server)->reconciler, out);
+}
+
+/* ---- the number of copies ---- */
+
+static struct shard_copies own_copies(struct server *s)
+{
+	const struct shard_source source = membership_shards(s);
+	struct reconciler_state state;
+
+	reconciler_state(s->reconciler, &state);
+	return (struct shard_copies){ .shards =
+					      (unsigned)__builtin_popcountll(shards_owned(&source)),
+				      .waiting = state.totals.missing,
+				      .pinned = state.totals.actual,
+				      .is_counted = state.totals.is_current };
+}
+
+struct backlog_sample summaries_copies(void *server)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct server *s = server;
+	const struct gathered others = ask_others(s, PB_NEW(summary_query, mem), mem);
+	struct shard_copies parts[MEMBERS_MAX + 1] = { own_copies(s) };
+	struct backlog_sample sum;
+
+	for (size_t i = 0; i < others.n; i++) {
+		const PbShardCopies *pb = others.at[i]->copies;
+
+		if (pb)
+			parts[i + 1] = (struct shard_copies){ .shards = pb->shards,
+							      .waiting = pb->missing,
+							      .pinned = pb->pinned,
+							      .is_counted = pb->is_counted };
+	}
+	sum = backlog_sum(parts, others.n + 1, SHARDS);
+	sum.at_us = clock_mono_us(&s->clock);
+	return sum;
 }
 
 /* ---- the spread over buckets ---- */
@@ -267,12 +305,25 @@ static void summarize_held_back(struct server *s, const PbSummaryQuery *query, P
 	}
 }
 
+static PbShardCopies *summarize_copies(struct server *s, struct arena *mem)
+{
+	const struct shard_copies own = own_copies(s);
+	PbShardCopies *pb = PB_NEW(shard_copies, mem);
+
+	pb->shards = own.shards;
+	pb->pinned = own.pinned;
+	pb->missing = own.waiting;
+	pb->is_counted = own.is_counted;
+	return pb;
+}
+
 void summaries_answer(void *server, const PbSummaryQuery *query, PbSummary *out, struct arena *mem)
 {
 	struct server *s = server;
 	const struct unplaced_seen seen = unplaced_read(s->unplaced, query->unplaced_limit, mem);
 
 	summarize_held_back(s, query, out, mem);
+	out->copies = summarize_copies(s, mem);
 	out->unplaced = seen.copies;
 	out->unplaced_complete = seen.complete;
 	out->unplaced_cids = arena_new_array(mem, PbCidCopies *, seen.n);

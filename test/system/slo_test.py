@@ -98,6 +98,15 @@ class TwoServers(Story):
         self.members[1].kill()
         self.assertIn("These figures are incomplete", self.members[0].cli("slo").stdout)
 
+    def test_every_server_gives_the_same_number_of_copies(self):
+        self.start_worker(self.members[0])
+        for n in range(15):  # twice the copies of one server cannot be odd
+            self.members[0].pin(cid_of(n))
+        exact = {"pinned": 15, "missing": 0, "estimated": False}
+        until(lambda: [member.ask("GET", "/v1/summary").json.get("copies") for member in self.members] == [exact] * 2,
+              "both give the sum")
+        self.assertRegex(self.members[1].cli("status").stdout, r"\ncopies +15 pinned, 0 missing")
+
     def test_node_metrics_do_not_follow_the_worker_to_another_server(self):
         def exporters():
             return [bool(series(member, "peer_used_bytes")) for member in self.members]

@@ -55,3 +55,24 @@ const char *backlog_text(struct backlog_estimate estimate, struct arena *mem)
 		span = arena_printf(mem, "about %" PRId64 " minutes", minutes);
 	return arena_printf(mem, "At the current pace they need %s.", span);
 }
+
+struct backlog_sample backlog_sum(const struct shard_copies *parts, size_t n, unsigned all_shards)
+{
+	struct backlog_sample sum = { .is_counted = true };
+	unsigned shards = 0;
+
+	for (const struct shard_copies *part = parts; part < parts + n; part++) {
+		if (part->shards == 0)
+			continue;
+		shards += part->shards;
+		sum.waiting += part->waiting;
+		sum.pinned += part->pinned;
+		sum.is_counted &= part->is_counted;
+	}
+	if (shards == 0)
+		return (struct backlog_sample){ 0 };
+	sum.waiting = sum.waiting * all_shards / shards;
+	sum.pinned = sum.pinned * all_shards / shards;
+	sum.is_estimate = shards != all_shards;
+	return sum;
+}

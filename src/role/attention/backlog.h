@@ -9,8 +9,18 @@ struct backlog_sample {
 	int64_t at_us; /* mono */
 	uint64_t waiting, pinned;
 	bool is_counted;  /* by a sweep since the last start or change of shards */
-	bool is_estimate; /* from this server's shards */
+	bool is_estimate; /* from the shards of some servers */
 };
+
+struct shard_copies { /* what one server has counted */
+	unsigned shards;
+	uint64_t waiting, pinned;
+	bool is_counted;
+};
+
+/* The sum, without a time.  The keyed hash spreads copies evenly, so it is scaled if the parts do not
+ * have exactly `all_shards`. */
+struct backlog_sample backlog_sum(const struct shard_copies *parts, size_t n, unsigned all_shards);
 
 struct backlog_meter { /* zero: it has no sample */
 	struct backlog_sample older, newer;

@@ -65,9 +65,30 @@ static void the_time_is_rounded(void **state UNUSED)
 			cases[i].text);
 }
 
+static void the_sum_is_exact_only_with_every_shard_once(void **state UNUSED)
+{
+	const struct shard_copies parts[] = {
+		{ .shards = 0, .pinned = 999 },
+		{ .shards = 32, .pinned = 158, .waiting = 1, .is_counted = true },
+		{ .shards = 32, .pinned = 147, .waiting = 2, .is_counted = true },
+		{ .shards = 21, .pinned = 100 },
+	};
+	const struct backlog_sample all = backlog_sum(parts, 3, 64),
+				    half = backlog_sum(parts, 2, 64);
+
+	assert_true(all.is_counted && !all.is_estimate);
+	assert_int_equal(all.pinned, 305);
+	assert_int_equal(all.waiting, 3);
+	assert_true(half.is_counted && half.is_estimate);
+	assert_int_equal(half.pinned, 316);
+	assert_false(backlog_sum(parts, 4, 64).is_counted);
+	assert_false(backlog_sum(parts, 1, 64).is_counted);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(the_sum_is_exact_only_with_every_shard_once),
 		cmocka_unit_test(idle_time_does_not_count),
 		cmocka_unit_test(new_pins_and_removals_do_not_hide_progress),
 		cmocka_unit_test(old_progress_is_forgotten),
