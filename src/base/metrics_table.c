@@ -15,6 +15,7 @@ static const char *const outcomes[] = { "ok", "error", "timeout", "unavailable" 
 static const char *const nodes[] = { "up", "down" };
 static const char *const statements[] = { "get", "range", "batch", "fsync" };
 static const char *const apis[] = { "pins", "v1", "ops" };
+static const char *const services[] = { "api_availability", "gateway_availability" };
 static const char *const classes[] = { "2xx", "3xx", "4xx", "5xx" };
 static const char *const refusals[] = { "limit", "framing", "tls", "deadline" };
 static const char *const vias[] = { "download", "gateway" };
@@ -325,6 +326,17 @@ const struct metric_def metric_defs[METRICS] = {
 				  "Requests and pieces of bulk calls that waited for their owner's "
 				  "earlier changes, on a cluster store.",
 				  METRIC_COUNTER },
+	[METRIC_AVAILABILITY_REQUESTS] = { "availability_requests_total",
+					   "Requests to the API and to the gateway, except health "
+					   "checks, metrics and the console's files.",
+					   METRIC_COUNTER,
+					   { LABEL("slo", services) } },
+	[METRIC_AVAILABILITY_FAILURES] = { "availability_failures_total",
+					   "Those of them that failed because of Pinfold, its "
+					   "database or its nodes. Errors that a client can "
+					   "provoke are not counted.",
+					   METRIC_COUNTER,
+					   { LABEL("slo", services) } },
 	[METRIC_CONTENT_BYTES] = { "content_sent_bytes_total",
 				   "Bytes of content that were read from nodes for clients.",
 				   METRIC_COUNTER,

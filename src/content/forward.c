@@ -232,9 +232,9 @@ bool forward_start(struct forward *f, const struct forward_request *request, str
 		node_call_free(TAKE(f->call));
 	}
 	if (unverified.code != ERR_NONE)
-		return err_set(err, ERR_UNAVAILABLE, "%s", unverified.text);
+		return err_set(err, unverified.code, "%s", unverified.text);
 	if (f->bad_content)
-		return err_set(err, ERR_UNAVAILABLE, "the content is malformed or incomplete");
+		return err_set(err, ERR_CORRUPT, "the content is malformed or incomplete");
 	return failover_give_up(&f->failover, err);
 }
 

@@ -65,6 +65,8 @@ bool upload_refuse(struct upload *u, enum upload_state state, const char *why)
 {
 	u->status.state = state;
 	u->status.result.why = why;
+	if (state == UPLOAD_UNAVAILABLE || state == UPLOAD_NODE_REFUSED)
+		u->status.nodes_have_failed |= u->node_failed;
 	return true;
 }
 
@@ -337,6 +339,7 @@ static size_t targets_wanted(const struct upload *u)
 
 static bool refuse_without_node(struct upload *u, const struct node_loan *loan)
 {
+	u->status.nodes_have_failed = loan->all_are_down;
 	return upload_refuse(u, loan->never_had_node ? UPLOAD_NO_NODE : UPLOAD_UNAVAILABLE,
 			     loan->refusal);
 }
@@ -400,6 +403,7 @@ static const struct build_options *choose_builder(struct upload *u)
 		targets_run(&u->targets, read_settings, s, &unanswered) == STEP_DONE;
 	first = targets_next(&u->targets, NULL);
 	if (!first) {
+		u->status.nodes_have_failed = true;
 		upload_refuse(u, UPLOAD_UNAVAILABLE, arena_printf(u->mem, "%s", unanswered.text));
 		return NULL;
 	}

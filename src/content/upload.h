@@ -129,6 +129,7 @@ struct upload_status {
 	const char *denied_cid;          /* the part that is on the deny list; NULL: none */
 	const struct upload_root *roots; /* when it is done: at least one */
 	size_t n_roots;
+	bool nodes_have_failed; /* it was refused for that, and not for what it asked of them */
 };
 
 struct upload;

@@ -145,6 +145,16 @@ static void borrow_or_wait(struct node_pool *pool, struct node_loan *loan,
 }
 
 /* Just after a start, a node may not have been asked yet, or its first report may be on its way. */
+static bool are_all_down(struct nodes *nodes)
+{
+	struct worker_node node;
+
+	for (unsigned i = 0; nodes_at(nodes, i, &node); i++)
+		if (node.state == NODE_UP)
+			return false;
+	return true;
+}
+
 static bool has_never_had_node(struct nodes *nodes, const struct peer_row *peers, size_t n)
 {
 	struct worker_node node;
@@ -234,6 +244,7 @@ bool node_pool_borrow_several(struct node_pool *pool, const struct node_needs *n
 	if (out->link)
 		return true;
 	out->never_had_node = has_never_had_node(pool->nodes, peers, n);
+	out->all_are_down = !out->never_had_node && are_all_down(pool->nodes);
 	if (out->never_had_node)
 		out->refusal =
 			"No Kubo node has ever answered. Start one with `ipfs daemon --init`, "

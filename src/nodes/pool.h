@@ -28,6 +28,7 @@ struct node_loan {
 	struct node_link *link; /* NULL: nothing is borrowed */
 	const char *refusal;    /* why not, for the caller */
 	bool never_had_node;    /* so waiting is of no use */
+	bool all_are_down;
 	uint32_t peer_no;
 	struct slice peer_id;
 	const struct peer_row *peer;

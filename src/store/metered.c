@@ -1,5 +1,6 @@
 #include "store/metered.h"
 
+#include <stdatomic.h>
 #include <string.h>
 
 #include "base/alloc.h"
@@ -9,12 +10,15 @@
 #include "model/cid.h"
 #include "tracing/tracer.h"
 
+#define JUST_FAILED_US (2 * US_PER_S)
+
 struct metered {
 	struct store_backend base;
 	struct store_ops ops; /* those of `inner`, but for what it cannot do */
 	struct store_backend *inner;
 	struct metrics *metrics;
 	struct clock clock;
+	_Atomic int64_t failing_until; /* mono */
 };
 
 static struct metered *of(struct store_backend *b)
@@ -143,6 +147,8 @@ static void count(struct metered *m, const struct store_call *call, const struct
 	metrics_add(m->metrics, METRIC_STORE_OPS, op, outcome, 1);
 	metrics_observe(m->metrics, METRIC_STORE_OP_SECONDS, op, 0, took);
 	metrics_observe(m->metrics, METRIC_STORE_QUERY, statements[op], 0, took);
+	if (err && err->code != ERR_CANCELED && !call->probes)
+		m->failing_until = call->from + took + JUST_FAILED_US;
 	if (outcome == OUTCOME_TIMEOUT)
 		metrics_add(m->metrics, METRIC_STORE_TIMEOUTS, 0, 0, 1);
 	if (outcome == OUTCOME_UNAVAILABLE)
@@ -347,6 +353,7 @@ static bool metered_backup(struct store_backend *b, const char *dir, struct err 
 static void metered_counters(struct store_backend *b, struct store_counters *out)
 {
 	of(b)->inner->ops->counters(of(b)->inner, out);
+	out->has_just_failed = clock_mono_us(&of(b)->clock) < of(b)->failing_until;
 }
 
 struct store_backend *store_metered(struct store_backend *inner, struct metrics *metrics)

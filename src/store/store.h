@@ -676,5 +676,6 @@ struct store_counters {         /* since start */
 	bool read_only;         /* the disk is full or failed; see reason */
 	bool damaged;           /* so it stays until the process ends */
 	char reason[160];
+	bool has_just_failed; /* an operation has, within two seconds; only with metrics */
 };
 void store_counters(struct store *store, struct store_counters *out);

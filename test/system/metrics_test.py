@@ -19,6 +19,7 @@ LABELS |= {"work_held{", "secrets_failures_total{"}  # wrong_clock_test.py, iden
 LABELS |= {"peer_damaged_copies{", "peer_disk_full{", "scrub_damaged_total{"}  # scrub_test.py
 LABELS |= {"attention_affected{"}  # attention_test.py
 LABELS |= {"http_delayed_total"}  # back_pressure_test.py
+LABELS |= {"availability_failures_total{"}  # availability_test.py
 LABELS |= {"billing_"}  # charging_test.py, billing_faults_test.py
 LABELS |= {"content_", "gateway_", "follow_checks_total{"}  # download_test.py, gateway_test.py, follow_test.py
 

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "nodes/pool.h"
 #include "role/api/api.h"
+#include "role/api/availability.h"
 #include "role/api/delegates.h"
 #include "role/api/errors.h"
 #include "role/api/psa/psa_count.h"
@@ -87,6 +88,7 @@ struct call {
 	bool ipfs_cluster;           /* it came to one of the two listeners of ipfs_cluster/ */
 	bool ipfs_proxy;             /* to the one of proxy.h */
 	bool psa;                    /* errors in the shape of /pins */
+	struct counted_request counted;
 	enum pacing pacing;
 	struct pace_turn turn; /* while it waits or runs */
 	struct span_ref

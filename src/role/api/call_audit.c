@@ -179,6 +179,7 @@ void call_audit(struct call *c)
 		log_err(LOG_WARN, &err, c->route->pattern);
 		/* A store that takes no writes must still be checked, backed up and exported. */
 		if (c->route->action != ACTION_STORE_READ) {
+			availability_fault(&c->counted, &err);
 			reply_error(c, API_UNKNOWN, "");
 			return;
 		}

@@ -5,6 +5,7 @@ api_needs = [role, role_attention, nodes, content, interop, migrate, backup, jso
 api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',
+    'availability.c',
     'call.c',
     'call_audit.c',
     'call_caches.c',

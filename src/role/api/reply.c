@@ -80,6 +80,7 @@ void reply_fault(struct call *c, const struct err *err)
 	/* That the disk is full the store has said once. */
 	if (error != API_INVALID && error != API_NO_SPACE)
 		log_err(error == API_INTERNAL ? LOG_ERROR : LOG_WARN, err, c->route->pattern);
+	availability_fault(&c->counted, err);
 	reply_error(c, error, api_error_detail(error, err));
 }
 

@@ -313,8 +313,10 @@ static void answer(struct call *c)
 
 static bool refuse_without_database(struct call *c)
 {
-	return !readiness_admit(c->api->options.readiness, c->res) &&
-	       reply_error(c, API_UNAVAILABLE, READINESS_NO_DATABASE "; nothing was changed");
+	if (readiness_admit(c->api->options.readiness, c->res))
+		return false;
+	availability_fail(&c->counted);
+	return reply_error(c, API_UNAVAILABLE, READINESS_NO_DATABASE "; nothing was changed");
 }
 
 static bool run_after_wait(struct call *c, struct err *err)
@@ -341,6 +343,11 @@ void call_resume(struct call *c, const char *refusal)
 	finish(c, refusal || run_after_wait(c, &err), &err);
 }
 
+static bool serves_clients(const struct route *route)
+{
+	return route->action != ACTION_PUBLIC && route->action != ACTION_METRICS_READ;
+}
+
 static void handle(void *ctx, struct http_request *req, struct http_response *res)
 {
 	struct call *c = arena_new_of(req->mem, struct call);
@@ -353,6 +360,8 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 	c->ipfs_proxy = l->ipfs_proxy;
 	c->psa = shape_of(l, req->path) == API_SHAPE_PSA;
 	c->route = find_route(l, req->method, req->path, c->params, &allowed);
+	if (c->route && serves_clients(c->route))
+		c->counted = availability_count(l->api, SERVICE_API);
 	if (!c->route && allowed && req->method == METHOD_OPTIONS) {
 		preflight(c, allowed);
 	} else if (!c->route && allowed) {

@@ -34,8 +34,11 @@ static bool store_pin(void *ctx, const struct pins_call *call, const struct pin_
 	return s->face.pin(s->face.ctx, call, ask, result, err);
 }
 
-static enum api_error error_of(const struct upload_status *status)
+/* Of a refused upload. */
+static enum api_error error_of(struct call *c, const struct upload_status *status)
 {
+	if (status->nodes_have_failed)
+		availability_fail(&c->counted);
 	switch (status->state) {
 	case UPLOAD_TOO_LARGE:
 		return API_TOO_LARGE;
@@ -109,6 +112,7 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 
 		if (error != API_INVALID)
 			log_err(LOG_WARN, &fault, "upload failed");
+		availability_fault(&s->c->counted, &fault);
 		fail(s, error, api_error_detail(error, &fault));
 	} else if (refusal.why) {
 		fail(s, refusal.error, refusal.why);
@@ -117,7 +121,7 @@ static bool chunk(void *arg, struct slice bytes, bool last, struct buf *out, str
 		s->unsettled_bytes = 0;
 		s->face.done(s->face.ctx, status->roots, status->n_roots, out);
 	} else if (status->state != UPLOAD_RUNNING) {
-		fail(s, error_of(status), status->result.why);
+		fail(s, error_of(s->c, status), status->result.why);
 	} else {
 		slots_idle(s->wait.slots, &s->wait.slot, bytes.len, now_us(s));
 	}
@@ -159,7 +163,7 @@ static bool reply_if_refused(struct stream *s)
 	const struct upload_status *status = upload_status(s->upload);
 
 	return status->state != UPLOAD_RUNNING &&
-	       turn_away(s, error_of(status), status->result.why);
+	       turn_away(s, error_of(s->c, status), status->result.why);
 }
 
 static bool begin(struct stream *s, struct err *err)
@@ -255,7 +259,7 @@ bool upload_reply_settings(struct call *c, const struct upload_options *options,
 		json_decref(reply);
 		reply_json(c, 200);
 	} else if (ok) {
-		reply_error(c, error_of(status), status->result.why);
+		reply_error(c, error_of(c, status), status->result.why);
 	}
 	upload_close(upload);
 	return ok;

@@ -16,6 +16,11 @@ static bool get(struct nodes *nodes, uint32_t peer_no, struct worker_node *out)
 	return CONTAINER_OF(nodes, struct late_nodes, base)->collecting;
 }
 
+static bool at(struct nodes *nodes, unsigned i, struct worker_node *out)
+{
+	return i == 0 && get(nodes, 1, out);
+}
+
 static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no UNUSED,
 				   enum node_use use UNUSED)
 {
@@ -26,7 +31,7 @@ static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no UNUSED,
 
 static bool borrows(struct late_nodes *late, int64_t since_report_us)
 {
-	static const struct nodes_ops ops = { .get = get, .link = open_link };
+	static const struct nodes_ops ops = { .get = get, .at = at, .link = open_link };
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
 	const struct slot_limits uploads = { .held = 1, .held_per_owner = 1 };
 	struct node_pool *pool = node_pool_new(&late->base, r->store, &r->clock, uploads);

@@ -30,6 +30,7 @@ void ic_end_stream(struct call *c, const struct err *failure, enum http_next *th
 		enum api_error error = call_error(c, failure);
 
 		log_err(LOG_WARN, failure, c->route->pattern);
+		availability_fault(&c->counted, failure);
 		text = api_error_detail(error, failure);
 		text = *text ? text : api_error_code(error);
 	}

@@ -61,6 +61,8 @@ bool serving_gone(struct serving *s)
 
 bool serving_bad_gateway(struct serving *s, const struct err *err)
 {
+	if (err->code != ERR_CORRUPT && err->code != ERR_INVALID)
+		availability_fail(&s->counted);
 	return serving_text(s, 502, arena_printf(s->req->mem, "Bad gateway: %s.", err->text));
 }
 

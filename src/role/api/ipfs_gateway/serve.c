@@ -10,6 +10,7 @@
 static void reply_failure(struct serving *s, const struct err *err)
 {
 	log_err(LOG_WARN, err, "gateway");
+	availability_fault(&s->counted, err);
 	serving_text(s, 503, "The gateway cannot answer now. Retry later.");
 }
 
@@ -323,9 +324,12 @@ static bool serve(struct serving *s, struct err *err)
 {
 	if (s->req->method != METHOD_GET && s->req->method != METHOD_HEAD)
 		return serving_methods(s);
-	if (!readiness_admit(s->api->options.readiness, s->res))
+	s->counted = availability_count(s->api, SERVICE_GATEWAY);
+	if (!readiness_admit(s->api->options.readiness, s->res)) {
+		availability_fail(&s->counted);
 		return serving_text(s, 503,
 				    "The gateway cannot answer now: " READINESS_NO_DATABASE ".");
+	}
 	if (!find_site(s, err))
 		return false;
 	if (s->has_target)

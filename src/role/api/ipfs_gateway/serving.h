@@ -5,6 +5,7 @@
 #include "content/forward.h"
 #include "content/links.h"
 #include "content/published.h"
+#include "role/api/availability.h"
 #include "role/api/ipfs_gateway/page_links.h"
 #include "role/api/ipfs_gateway/target.h"
 #include "role/api/relay.h"
@@ -19,6 +20,7 @@ struct serving { /* in the arena of its request */
 	struct http_request *req;
 	struct http_response *res;
 	struct slice client; /* for its limits */
+	struct counted_request counted;
 
 	/* What is asked for. */
 	bool has_target; /* the request names a root */
@@ -59,7 +61,7 @@ bool serving_capped(struct serving *s);
 /* 410, for the deny list. */
 bool serving_gone(struct serving *s);
 
-/* 502, with the text of `err`. */
+/* 502, with the text of `err`.  It counts against the availability, unless the content is at fault. */
 bool serving_bad_gateway(struct serving *s, const struct err *err);
 
 /* To OPTIONS, and to a method that is not allowed. */

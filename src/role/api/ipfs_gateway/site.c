@@ -30,8 +30,8 @@ static bool read_rules(struct serving *s, struct buf *out, bool *replied, struct
 	if (why.code == ERR_INVALID) /* the root is no directory, or the entry is no file */
 		return true;
 	failover_blame(&s->forward.failover, &why);
-	*replied =
-		serving_text(s, 502, "Bad gateway: the node did not send the site's _redirects.");
+	err_set(&why, why.code, "the node did not send the site's _redirects");
+	*replied = serving_bad_gateway(s, &why);
 	return true;
 }
 
@@ -120,7 +120,8 @@ static bool exists(struct serving *s, struct slice path, bool *replied)
 	if (why.code == ERR_INVALID) /* the path leads through a file or a missing block */
 		return false;
 	failover_blame(&s->forward.failover, &why);
-	*replied = serving_text(s, 502, "Bad gateway: the node did not answer.");
+	err_set(&why, why.code, "the node did not answer");
+	*replied = serving_bad_gateway(s, &why);
 	return false;
 }
 

@@ -242,7 +242,7 @@ bool source_forward(struct serving *s, struct err *err)
 	}
 	while (forward_start(&s->forward, &s->request, mem, err)) {
 		if (is_unverified(s))
-			return err_set(err, ERR_UNAVAILABLE,
+			return err_set(err, ERR_CORRUPT,
 				       "no node has a whole copy, and this form of reply cannot be "
 				       "verified");
 		if (remember_links(s, err))

@@ -232,6 +232,7 @@ static bool may_go_on(const struct bulk *b, enum api_error *error)
 		return good;
 	}
 	*error = api_error_fault(err.code);
+	availability_fault(&b->c->counted, &err);
 	log_err(LOG_WARN, &err, b->c->route->pattern);
 	return false;
 }
@@ -292,6 +293,8 @@ static bool run_verb(struct bulk *b, struct bulk_item *const *sound, size_t n,
 	*error = ok ? API_UNKNOWN : api_error_fault(err.code);
 	/* A line is told only what is durable; other requests share the wait. */
 	ok = ok && store_sync(b->c->api->options.store, mark, &err);
+	if (!ok)
+		availability_fault(&b->c->counted, &err);
 	if (!ok && *error != API_NO_SPACE) /* that the store has said once */
 		log_err(*error == API_INTERNAL ? LOG_ERROR : LOG_WARN, &err, b->c->route->pattern);
 	return ok;

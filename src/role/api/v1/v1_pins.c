@@ -81,7 +81,7 @@ static void resume(void *arg, struct http_request *req UNUSED, struct http_respo
 	if (!call_key_is_good(w->c, &good, &err) ||
 	    (good && !reply_or_wait(w, why != HTTP_GONE && !http_response_unwanted(res), &err))) {
 		log_err(LOG_WARN, &err, "wait for a pin");
-		reply_error(w->c, call_error(w->c, &err), "");
+		reply_fault(w->c, &err);
 	} else if (!good) {
 		reply_error(w->c, API_UNAUTHORIZED, "");
 	}
