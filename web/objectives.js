@@ -8,6 +8,7 @@ import { badge, pageHeader, stat } from './widgets.js';
 const POLL_MS = 5000;
 const OBJECTIVES = {
   pin_latency: 'Request to pinned, p95', assign_latency: 'Assign to pinned, p95', drift: 'Drifted copies', hot_prefix: 'Hot bucket',
+  api_availability: 'Failed API requests', gateway_availability: 'Failed gateway requests',
 };
 /** @type {Record<string, (value: number) => string>} */
 const UNITS = {

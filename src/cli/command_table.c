@@ -994,7 +994,7 @@ const struct command commands[] = {
 				  { "dismiss", "CODE", "Dismiss servers_missing first, if the server will not return." } } },
 	{ "slo", "", "Show the service level objectives over the last 30 minutes.",
 	  "The objectives cover the time from request to pinned, the time that nodes take to pin, "
-	  "missing or surplus copies, and whether one hash range of CIDs gets far more requests "
+	  "missing or surplus copies, failed requests, and whether one hash range of CIDs gets far more requests "
 	  "than the others. The server keeps the history in memory, so a restart clears it. "
 	  "Requires the role operator or admin.",
 	  cmd_slo, TO_SERVER,

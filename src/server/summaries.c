@@ -225,6 +225,10 @@ static bool read_history(struct server *s, const PbSummary *from, struct arena *
 			.drifted = pb->drifted,
 		};
 		memcpy(sample->events, pb->events_by_prefix, sizeof(sample->events));
+		if (pb->n_requests == METRIC_SERVICES && pb->n_failures == METRIC_SERVICES) {
+			memcpy(sample->requests, pb->requests, sizeof(sample->requests));
+			memcpy(sample->failures, pb->failures, sizeof(sample->failures));
+		}
 		if (!read_histogram(pb->pin_latency, pb->n_pin_latency, &sample->pin_latency) ||
 		    !read_histogram(pb->assign_latency, pb->n_assign_latency,
 				    &sample->assign_latency))
@@ -273,6 +277,9 @@ static void summarize_slo(struct server *s, PbSummary *out, struct arena *mem)
 		pb->drifted = sample->drifted;
 		pb->events_by_prefix = sample->events;
 		pb->n_events_by_prefix = METRIC_PREFIXES;
+		pb->requests = sample->requests;
+		pb->failures = sample->failures;
+		pb->n_requests = pb->n_failures = METRIC_SERVICES;
 		out->slo_samples[i] = pb;
 	}
 }

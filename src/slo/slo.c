@@ -8,6 +8,21 @@
 #define EVENTS_PER_PIN 8.0
 #define LN_RARITY      10.15 /* ln(100 * METRIC_PREFIXES) */
 
+const char *slo_name(enum slo_objective objective)
+{
+	static const char *const names[SLO_OBJECTIVES] = {
+		[SLO_PIN_LATENCY] = "pin_latency",
+		[SLO_ASSIGN_LATENCY] = "assign_latency",
+		[SLO_DRIFT] = "drift",
+		[SLO_HOT_PREFIX] = "hot_prefix",
+		[SLO_API_AVAILABILITY] = "api_availability",
+		[SLO_GATEWAY_AVAILABILITY] = "gateway_availability",
+	};
+
+	assert(objective < SLO_OBJECTIVES);
+	return names[objective];
+}
+
 static struct slo_result judge(double value, double target, uint64_t count, uint64_t min_count)
 {
 	struct slo_result result = {
@@ -138,6 +153,21 @@ static struct slo_result hot_prefix(const struct slo_sample *samples, size_t fir
 	return result;
 }
 
+/* The share of failed requests.  One that began before the window may fail within it. */
+static struct slo_result availability(const struct slo_sample *from, const struct slo_sample *to,
+				      enum metric_service service)
+{
+	const uint64_t failures = to->failures[service] - from->failures[service];
+	const uint64_t begun = to->requests[service] - from->requests[service];
+	const uint64_t requests = begun > failures ? begun : failures;
+	struct slo_result result =
+		judge(requests > 0 ? (double)failures / (double)requests : 0, 0.001, requests, 1);
+
+	if (result.status == SLO_BREACHED && failures < SLO_MIN_FAILURES)
+		result.status = SLO_NO_DATA;
+	return result;
+}
+
 struct slo_report slo_evaluate(const struct slo_sample *samples, size_t n)
 {
 	assert(n > 0);
@@ -151,6 +181,8 @@ struct slo_report slo_evaluate(const struct slo_sample *samples, size_t n)
 		latency(&from->assign_latency, &to->assign_latency, 30);
 	report.results[SLO_DRIFT] = drift(samples, first, last);
 	report.results[SLO_HOT_PREFIX] = hot_prefix(samples, first, last);
+	report.results[SLO_API_AVAILABILITY] = availability(from, to, SERVICE_API);
+	report.results[SLO_GATEWAY_AVAILABILITY] = availability(from, to, SERVICE_GATEWAY);
 	return report;
 }
 
@@ -181,6 +213,10 @@ static void add_history(struct slo_sample *sums, const struct slo_history *grid,
 		add_histogram(&sums[i].assign_latency, &sample->assign_latency);
 		for (unsigned k = 0; k < METRIC_PREFIXES; k++)
 			sums[i].events[k] += sample->events[k];
+		for (unsigned k = 0; k < METRIC_SERVICES; k++) {
+			sums[i].requests[k] += sample->requests[k];
+			sums[i].failures[k] += sample->failures[k];
+		}
 		if (age_of(history, at) >= age_of(grid, i)) {
 			sums[i].desired += sample->desired;
 			sums[i].drifted += sample->drifted;

@@ -1,5 +1,5 @@
 /*
- * slo.h -- evaluates the four service level objectives from periodic samples of the metrics.
+ * slo.h -- evaluates the service level objectives from periodic samples of the metrics.
  *
  * The definitions match deploy/prometheus/rules.yml; docs/reference/monitoring.md explains them.
  * Pure.  slo_tracker.h collects the samples.
@@ -14,24 +14,37 @@
 #define SLO_DRIFT_GRACE_US (2 * US_PER_MIN) /* drift that clears within this time is ignored */
 #define SLO_HOT_WINDOW_US  (5 * US_PER_MIN) /* for event rates, and how long one must stay high */
 #define SLO_MIN_PINS       20               /* fewer observations give no meaningful p95 */
+#define SLO_MIN_FAILURES   10               /* fewer do not breach an availability objective */
 
-enum slo_objective { SLO_PIN_LATENCY, SLO_ASSIGN_LATENCY, SLO_DRIFT, SLO_HOT_PREFIX };
-#define SLO_OBJECTIVES (SLO_HOT_PREFIX + 1)
+enum slo_objective {
+	SLO_PIN_LATENCY,
+	SLO_ASSIGN_LATENCY,
+	SLO_DRIFT,
+	SLO_HOT_PREFIX,
+	SLO_API_AVAILABILITY,
+	SLO_GATEWAY_AVAILABILITY
+};
+#define SLO_OBJECTIVES (SLO_GATEWAY_AVAILABILITY + 1)
+
+/* "pin_latency" and so on, as in the API and the rules. */
+const char *slo_name(enum slo_objective objective);
 
 enum slo_status { SLO_NO_DATA, SLO_MET, SLO_BREACHED };
 
-struct slo_sample { /* histograms and events are cumulative since the process started */
+struct slo_sample { /* all but the copies are cumulative since the process started */
 	int64_t mono_us;
 	struct metric_histogram pin_latency, assign_latency;
 	uint64_t desired, drifted; /* copies */
 	uint64_t events[METRIC_PREFIXES];
+	uint64_t requests[METRIC_SERVICES], failures[METRIC_SERVICES];
 };
 
 struct slo_result {
 	enum slo_status status;
 	double value, target; /* the objective is met while value <= target */
-	uint64_t count;       /* pins, copies or events behind the value; 0: there is no value */
-	int prefix;           /* SLO_HOT_PREFIX: the prefix with that value; otherwise -1 */
+	uint64_t
+		count; /* pins, copies, events or requests behind the value; 0: there is no value */
+	int prefix;    /* SLO_HOT_PREFIX: the prefix with that value; otherwise -1 */
 };
 
 struct slo_report {

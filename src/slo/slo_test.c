@@ -86,6 +86,26 @@ static void idle_service_has_no_data(void **state)
 		assert_int_equal(result(*state, i).status, SLO_NO_DATA);
 }
 
+static void availability_needs_ten_failures_and_more_than_one_in_a_thousand(void **state)
+{
+	struct fixture *f = *state;
+
+	metrics_add(f->metrics, METRIC_AVAILABILITY_REQUESTS, SERVICE_API, 0, 9999);
+	assert_int_equal(result(f, SLO_API_AVAILABILITY).status, SLO_MET);
+	metrics_add(f->metrics, METRIC_AVAILABILITY_FAILURES, SERVICE_API, 0, 10);
+	assert_int_equal(result(f, SLO_API_AVAILABILITY).status, SLO_BREACHED);
+	metrics_add(f->metrics, METRIC_AVAILABILITY_REQUESTS, SERVICE_API, 0, 1);
+	assert_int_equal(result(f, SLO_API_AVAILABILITY).status, SLO_MET);
+
+	metrics_add(f->metrics, METRIC_AVAILABILITY_FAILURES, SERVICE_GATEWAY, 0, 9);
+	assert_int_equal(result(f, SLO_GATEWAY_AVAILABILITY).status, SLO_NO_DATA);
+	metrics_add(f->metrics, METRIC_AVAILABILITY_FAILURES, SERVICE_GATEWAY, 0, 1);
+	assert_int_equal(result(f, SLO_GATEWAY_AVAILABILITY).status, SLO_BREACHED);
+	assert_float_equal(result(f, SLO_GATEWAY_AVAILABILITY).value, 1, 0.001);
+	wait_minutes(f, 31);
+	assert_int_equal(result(f, SLO_GATEWAY_AVAILABILITY).count, 0);
+}
+
 static void latency_is_interpolated_and_expires(void **state)
 {
 	struct fixture *f = *state;
@@ -243,6 +263,9 @@ int main(void)
 		cmocka_unit_test_setup_teardown(a_new_server_reports_the_history_of_the_others,
 						setup, teardown),
 		cmocka_unit_test_setup_teardown(idle_service_has_no_data, setup, teardown),
+		cmocka_unit_test_setup_teardown(
+			availability_needs_ten_failures_and_more_than_one_in_a_thousand, setup,
+			teardown),
 		cmocka_unit_test_setup_teardown(latency_is_interpolated_and_expires, setup,
 						teardown),
 		cmocka_unit_test_setup_teardown(latency_is_met_if_95_percent_are_fast, setup,

@@ -31,6 +31,10 @@ static void take_sample(struct slo_tracker *tracker, struct slo_sample *out)
 	};
 	if (metrics_value(m, METRIC_PIN_COUNT_STALE, 0, 0))
 		out->desired = out->drifted = 0;
+	for (unsigned i = 0; i < METRIC_SERVICES; i++) {
+		out->failures[i] = metrics_value(m, METRIC_AVAILABILITY_FAILURES, i, 0);
+		out->requests[i] = metrics_value(m, METRIC_AVAILABILITY_REQUESTS, i, 0);
+	}
 	for (unsigned event = EVENT_UPSERT; event <= EVENT_ERROR; event++)
 		for (unsigned i = 0; i < METRIC_PREFIXES; i++)
 			out->events[i] += metrics_value(m, METRIC_PIN_EVENTS, event, i);

@@ -53,11 +53,13 @@ class Objectives(Story):
         def statuses():
             return {o["name"]: o["status"] for o in json.loads(pinfold.cli("slo", "--json").stdout)["objectives"]}
 
-        self.assertEqual(statuses(), dict.fromkeys(["pin_latency", "assign_latency", "drift", "hot_prefix"], "no_data"))
+        idle = ["pin_latency", "assign_latency", "drift", "hot_prefix", "gateway_availability"]
+        self.assertEqual(statuses(), dict.fromkeys(idle, "no_data") | {"api_availability": "met"})
         self.assertEqual(pinfold.ask("GET", "/v1/slo", key=pinfold.owner_key("alice")).status, 403)
         for n in range(25):
             pinfold.pin(cid_of(n))
-        until(lambda: set(statuses().values()) == {"met"} and "25 pins" in pinfold.cli("slo").stdout, "all are met")
+        busy = dict.fromkeys(statuses(), "met") | {"gateway_availability": "no_data"}
+        until(lambda: statuses() == busy and "25 pins" in pinfold.cli("slo").stdout, "all with data are met")
         self.assertRegex(pinfold.cli("slo", "--check").stdout, r"Request to pinned, p95 +met +[\d.]+ s +60 s +25 pins")
 
 
@@ -95,6 +97,9 @@ class TwoServers(Story):
         until(lambda: [counts(member) for member in self.members] == [[16] * 3] * 2, "both count every pin")
         report = self.members[1].ask("GET", "/v1/slo").json
         self.assertEqual((report["servers"], report["complete"]), (2, True))
+        requests = self.members[1].ask("GET", "/v1/slo").json["objectives"][4]["count"]
+        counted = [series(member, "availability_requests_total")["api_availability"] for member in self.members]
+        self.assertEqual(requests, sum(counted))
         self.members[1].kill()
         self.assertIn("These figures are incomplete", self.members[0].cli("slo").stdout)
 

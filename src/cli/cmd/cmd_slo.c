@@ -21,6 +21,11 @@ static const struct objective {
 	  "Too many copies are missing or surplus. List them with `pinfold drift`." },
 	{ "hot_prefix", "Sustained hot prefix", "events", "x mean", 1,
 	  "One prefix receives too many events. Inspect it with `pinfold buckets`." },
+	{ "api_availability", "Failed API requests", "requests", "%", 100,
+	  "The database or the nodes have failed API requests. See `pinfold status` and the log." },
+	{ "gateway_availability", "Failed gateway requests", "requests", "%", 100,
+	  "The database or the nodes have failed gateway requests. See `pinfold status` and the "
+	  "log." },
 };
 
 static const struct objective *find_objective(const char *name)
@@ -107,7 +112,9 @@ static void print_report(struct arena *mem, const json_t *report)
 		printf("\nThese figures are incomplete: a server did not answer or runs an older "
 		       "release. See `pinfold status`.\n");
 	if (too_few)
-		printf("\nA latency objective needs at least %d observations.\n", SLO_MIN_PINS);
+		printf("\nA latency objective needs at least %d observations, and a breach of "
+		       "availability %d failures.\n",
+		       SLO_MIN_PINS, SLO_MIN_FAILURES);
 	if (*advice)
 		printf("\n%s", advice);
 }

@@ -117,7 +117,7 @@ static const char *drift_op(unsigned i)
 	return i < 2 ? v1_drift_op_name(i) : NULL;
 }
 
-static const char *slo_name(unsigned i)
+static const char *objective_name(unsigned i)
 {
 	return i < SLO_OBJECTIVES ? v1_slo_name(i) : NULL;
 }
@@ -165,7 +165,7 @@ static const struct source {
 	{ "/RemovedPin/properties/cause", removal_cause },
 	{ "/pins/items/properties/cause", dependence },
 	{ "/left_out/items/properties/reason", refusal },
-	{ "/objectives/items/properties/name", slo_name },
+	{ "/objectives/items/properties/name", objective_name },
 	{ "/objectives/items/properties/unit", slo_unit },
 	{ "/objectives/items/properties/status", slo_status },
 	{ "/results/items/properties/found", migrate_outcome_name },

@@ -97,11 +97,12 @@ class Operator(unittest.TestCase):
         self.assert_problem(self.ask("GET", "/v1/buckets", bits=9), 400, "invalid")
         self.assert_problem(self.ask("GET", "/v1/buckets", key=self.probe.new_key("write", "alice")), 403, "forbidden")
 
-    def test_slo_lists_four_objectives_for_admins_only(self):
+    def test_slo_lists_the_objectives_for_admins_only(self):
         report = self.ask("GET", "/v1/slo").json
         self.assertEqual(report["window_seconds"], 1800)
         self.assertEqual([(o["name"], o["target"]) for o in report["objectives"]],
-                         [("pin_latency", 60), ("assign_latency", 30), ("drift", 0.005), ("hot_prefix", 3)])
+                         [("pin_latency", 60), ("assign_latency", 30), ("drift", 0.005), ("hot_prefix", 3),
+                          ("api_availability", 0.001), ("gateway_availability", 0.001)])
         self.assert_problem(self.ask("GET", "/v1/slo", key=self.probe.new_key("write", "alice")), 403, "forbidden")
 
     def test_a_peer_that_was_removed_is_not_there_until_it_is_added_again(self):

@@ -3,13 +3,13 @@
 
 #include "role/api/call.h"
 
-static const struct {
-	const char *name, *unit;
-} objectives[SLO_OBJECTIVES] = {
-	[SLO_PIN_LATENCY] = { "pin_latency", "seconds" },
-	[SLO_ASSIGN_LATENCY] = { "assign_latency", "seconds" },
-	[SLO_DRIFT] = { "drift", "ratio" },
-	[SLO_HOT_PREFIX] = { "hot_prefix", "times_mean" },
+static const char *const units[SLO_OBJECTIVES] = {
+	[SLO_PIN_LATENCY] = "seconds",
+	[SLO_ASSIGN_LATENCY] = "seconds",
+	[SLO_DRIFT] = "ratio",
+	[SLO_HOT_PREFIX] = "times_mean",
+	[SLO_API_AVAILABILITY] = "ratio",
+	[SLO_GATEWAY_AVAILABILITY] = "ratio",
 };
 
 static const char *const status_names[] = {
@@ -20,12 +20,12 @@ static const char *const status_names[] = {
 
 const char *v1_slo_name(enum slo_objective objective)
 {
-	return objectives[objective].name;
+	return slo_name(objective);
 }
 
 const char *v1_slo_unit(enum slo_objective objective)
 {
-	return objectives[objective].unit;
+	return units[objective];
 }
 
 const char *v1_slo_status_name(enum slo_status status)
