@@ -60,6 +60,28 @@ def graph(title: str, description: str, unit: str, *queries: Json, field: Json |
     return panel("timeseries", title, description, unit, *queries, field=field)
 
 
+def service() -> list[Json]:
+    return [
+        panel(
+            "stat",
+            "Needs attention",
+            "The items of `pinfold status`, with the number of things that each affects.",
+            "short",
+            query(f"max by (code, severity) (attention_affected{{{JOB}}}) > 0", "{{severity}} {{code}}", instant=True),
+            field={"noValue": "Nothing", **thresholds("green", 1, "orange")},
+            options={"reduceOptions": LAST_VALUE, "textMode": "value_and_name"},
+        ),
+        graph(
+            "Availability",
+            "Share of requests that Pinfold, its database and its nodes have not failed. The objective is 99.9%.",
+            "percentunit",
+            query(f"1 - slo:failed_request_ratio{{{SLO}}}", "{{slo}}"),
+            field={**thresholds("red", 0.999, "green"), "custom": {"thresholdsStyle": {"mode": "dashed"}}},
+        ),
+        graph("Pins", "Live pins of all owners.", "short", query(f"max(store_pins{{{JOB}}})", "pins")),
+    ]
+
+
 def objectives() -> list[Json]:
     return [
         graph(
@@ -217,6 +239,14 @@ def processes() -> list[Json]:
             query(f"cluster_shards_owned{{{PROCESSES}}}", "{{instance}}"),
         ),
         graph(
+            "Backlog",
+            "Changes and reports that wait on each server. At its limit, the busiest owners are slowed down.",
+            "short",
+            query(
+                f'sum by (instance) (bus_consumer_lag{{{PROCESSES}, stream=~"pin.(request|status)"}})', "{{instance}}"
+            ),
+        ),
+        graph(
             "NATS",
             "Processes that have NATS configured and cannot use it, and refused messages.",
             "short",
@@ -338,6 +368,7 @@ def dashboard() -> Json:
         },
     ]
     rows = {
+        "Service": service(),
         "Objectives": objectives(),
         "Error budget": error_budget(),
         "Nodes": nodes(),

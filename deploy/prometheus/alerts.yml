@@ -335,6 +335,18 @@ groups:
           description: 'All servers of job {{ $labels.job }} are down.'
           runbook_url: docs/operating/runbooks.md#pinfolddown
 
+      # Servers of older releases do not say whether they serve, so the alert is silent beside one.
+      - alert: PinfoldNotServing
+        expr: |
+          max by (job) (server_serving{job=~"pinfold.*"}) == 0
+          unless on (job) (cluster_servers unless on (job, instance) server_serving)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Every server refuses all requests.
+          description: 'No server of job {{ $labels.job }} gets an answer from the database.'
+          runbook_url: docs/operating/runbooks.md#pinfoldnotserving
+
       - alert: PinfoldMetricsAbsent
         expr: |
           absent(up{job=~"pinfold.*", role!="worker"})

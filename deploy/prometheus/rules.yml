@@ -172,3 +172,58 @@ groups:
       # The unspent share of the 30-day budget. It is negative when the budget is overspent.
       - record: slo:error_budget_remaining_ratio
         expr: 1 - sum_over_time(slo:breached[30d]) / 43200 / slo:error_budget_ratio
+
+  # These budgets are shares of requests. availability_failures_total leaves out what a client can provoke.
+  - name: pinfold-availability
+    interval: 1m
+    rules:
+      - record: slo:requests
+        labels: {window: 5m}
+        expr: sum by (job, slo) (increase(availability_requests_total{job=~"pinfold.*"}[5m]))
+      - record: slo:requests
+        labels: {window: 30m}
+        expr: sum by (job, slo) (increase(availability_requests_total{job=~"pinfold.*"}[30m]))
+      - record: slo:requests
+        labels: {window: 1h}
+        expr: sum by (job, slo) (increase(availability_requests_total{job=~"pinfold.*"}[1h]))
+      - record: slo:requests
+        labels: {window: 6h}
+        expr: sum by (job, slo) (increase(availability_requests_total{job=~"pinfold.*"}[6h]))
+      - record: slo:requests
+        labels: {window: 3d}
+        expr: sum by (job, slo) (increase(availability_requests_total{job=~"pinfold.*"}[3d]))
+      - record: slo:requests
+        labels: {window: 30d}
+        expr: sum by (job, slo) (increase(availability_requests_total{job=~"pinfold.*"}[30d]))
+      - record: slo:failed_requests
+        labels: {window: 5m}
+        expr: sum by (job, slo) (increase(availability_failures_total{job=~"pinfold.*"}[5m]))
+      - record: slo:failed_requests
+        labels: {window: 30m}
+        expr: sum by (job, slo) (increase(availability_failures_total{job=~"pinfold.*"}[30m]))
+      - record: slo:failed_requests
+        labels: {window: 1h}
+        expr: sum by (job, slo) (increase(availability_failures_total{job=~"pinfold.*"}[1h]))
+      - record: slo:failed_requests
+        labels: {window: 6h}
+        expr: sum by (job, slo) (increase(availability_failures_total{job=~"pinfold.*"}[6h]))
+      - record: slo:failed_requests
+        labels: {window: 3d}
+        expr: sum by (job, slo) (increase(availability_failures_total{job=~"pinfold.*"}[3d]))
+      - record: slo:failed_requests
+        labels: {window: 30d}
+        expr: sum by (job, slo) (increase(availability_failures_total{job=~"pinfold.*"}[30d]))
+      # Fewer than 10 failures count as none, so that one error on a quiet service wakes nobody.
+      - record: slo:failed_request_ratio
+        expr: clamp_max(slo:failed_requests * (slo:failed_requests >= bool 10) / clamp_min(slo:requests, 1), 1)
+      - record: slo:breached
+        labels: {window: ""}
+        expr: slo:failed_request_ratio{window="30m"} > bool 0.001
+      - record: slo:breached_now
+        labels: {window: ""}
+        expr: slo:failed_request_ratio{window="5m"} > bool 0.001
+      - record: slo:burn_rate
+        expr: slo:failed_request_ratio{window!="30d"} / 0.001
+      - record: slo:error_budget_remaining_ratio
+        labels: {window: ""}
+        expr: 1 - slo:failed_request_ratio{window="30d"} / 0.001

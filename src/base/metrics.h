@@ -35,6 +35,7 @@ enum metric {
 	METRIC_UNPINS_HELD_BACK,
 	METRIC_SERVERS,           /* gauge */
 	METRIC_SHARDS_OWNED,      /* gauge */
+	METRIC_SERVING,           /* gauge */
 	METRIC_WORK_HELD,         /* gauge: work, reason */
 	METRIC_ATTENTION,         /* gauge, free: code; severity */
 	METRIC_LAST_BACKUP,       /* gauge, free: store */

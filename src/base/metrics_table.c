@@ -129,6 +129,10 @@ const struct metric_def metric_defs[METRICS] = {
 				  "Shards that this server owns. The sum is 64 when every server "
 				  "is scraped.",
 				  METRIC_GAUGE, .across = ACROSS_SHARDS },
+	[METRIC_SERVING] = { "server_serving",
+			     "0 while this server refuses all requests because the database does "
+			     "not answer, and otherwise 1.",
+			     METRIC_GAUGE, .across = ACROSS_MAX },
 	[METRIC_WORK_HELD] = { "work_held",
 			       "1 while this kind of work waits, because the store was restored or "
 			       "because this server's clock is in doubt.",

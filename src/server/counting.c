@@ -184,6 +184,7 @@ static void collect_members(void *ctx, struct metrics *m)
 {
 	struct counting *c = ctx;
 
+	metrics_set(m, METRIC_SERVING, 0, 0, !readiness_refuses(c->readiness));
 	metrics_set(m, METRIC_SERVERS, 0, 0, c->servers);
 	metrics_set(m, METRIC_SHARDS_OWNED, 0, 0, __builtin_popcountll(shards_owned(&c->shards)));
 }

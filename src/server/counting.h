@@ -10,6 +10,7 @@
 #include "base/metrics.h"
 #include "bus/bus.h"
 #include "net/http_server.h"
+#include "net/readiness.h"
 #include "planning/held_back.h"
 #include "planning/unplaced.h"
 #include "remote/hub/hub.h"
@@ -29,6 +30,7 @@ struct counting { /* all of it outlives the requests for /metrics */
 	struct bus *bus;
 	struct worker *worker; /* may be NULL */
 	struct hub *hub;
+	const struct readiness *readiness;
 	struct shard_source shards;
 	int64_t peer_up_us;
 	int64_t started_at;            /* mono */

@@ -658,6 +658,7 @@ static bool build(struct server *s, struct err *err)
 	s->counting.worker = s->worker;
 	s->counting.reconciler = s->reconciler;
 	s->counting.keys = s->identity.keys;
+	s->counting.readiness = &s->readiness;
 	if (!counting_start(&s->counting, err) || !start_billing(s, err) || !start_roles(s, err))
 		return false;
 	await_nodes(s);

@@ -40,7 +40,7 @@ WITHOUT_ITEM = {
         "PinfoldBudgetBurnFast", "PinfoldBudgetBurnMedium", "PinfoldBudgetBurnSlow"],
     "It reports past damage. Damage that is not repaired is an item.": ["PinfoldBlocksDamaged"],
     "Messages are only hints, so the store repeats the work of a dead letter.": ["PinfoldDeadLetters"],
-    "No server answers, so `pinfold status` fails.": ["PinfoldDown"],
+    "No server answers, so `pinfold status` fails.": ["PinfoldDown", "PinfoldNotServing"],
     "It concerns the configuration of Prometheus.": ["PinfoldMetricsAbsent", "PinfoldShardsUncovered"],
 }
 

@@ -11,7 +11,7 @@ import subprocess
 import urllib.parse
 
 import yaml
-from distributed import Member, Nats, NatsClient, Worker
+from distributed import Member, Nats, NatsClient, Worker, paused
 from servers import (
     ROOT,
     FakeKubo,
@@ -157,6 +157,7 @@ class ShortLimits(Monitored):
                 labels = ",".join(f'{k}="{v}"' for k, v in rule.get("labels", {}).items())
                 empty.add(f"{rule['name']}{{{labels}}}")
         self.assertGreater(len(empty), 50)
+        self.addCleanup(self.pinfold.unpin, self.pinfold.pin(cid_of("needs attention"), replicas={"min": 2, "max": 2}))
 
         def all_returned_data():
             self.pin_new_content()
@@ -239,6 +240,7 @@ class SeveralServers(Monitored):
         super().setUpClass()
         scylla = FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
         cls.addClassCleanup(scylla.stop)
+        cls.scylla = scylla
         cls.nats = Nats(cls.dir)
         cls.addClassCleanup(cls.nats.stop)
         cls.members = []
@@ -325,6 +327,21 @@ class SeveralServers(Monitored):
               "the alert fires for each process")
         self.nats.run("boot", 1)
         self.wait_until_resolved("PinfoldNatsDown")
+
+    def test_3_a_frozen_database_pages_and_burns_the_availability_budget(self):
+        def send_requests():
+            if not self.pinfold.is_ready():
+                for _ in range(10):
+                    self.assertEqual(self.pinfold.ask("GET", "/v1/pins").status, 503)
+
+        self.wait_until_resolved("PinfoldNotServing")
+        with paused(self.scylla.process):
+            self.assertEqual(self.wait_until_firing("PinfoldNotServing")["PinfoldNotServing"]["labels"]["severity"],
+                             "critical")
+            burning = 'ALERTS{alertname="PinfoldBudgetBurnFast", slo="api_availability", alertstate="firing"}'
+            until(lambda: send_requests() or self.prometheus.query(burning), "the budget burns")
+        self.wait_until_resolved("PinfoldNotServing")
+        until(lambda: all(member.is_ready() and len(member.members()) == 2 for member in self.members), "both serve")
 
     def test_3_one_dead_server_fires_its_alert_and_the_totals_stay(self):
         dead, survivor = self.members
