@@ -47,6 +47,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.held_back = api->orders.held_back,
 		.copies = summaries_copies,
 		.unplaced = api->orders.unplaced,
+		.objectives = summaries_objectives,
 		.servers = s->clustered ? count_servers : NULL,
 		.database = s->cluster_store ? report_database : NULL,
 		.report_id = s->cluster_store ? job_watch_id(s->job_watch) : NULL,

@@ -141,6 +141,9 @@ void summaries_offer(struct api_orders *orders);
 /* The copies of all servers, for attention_options.copies. */
 struct backlog_sample summaries_copies(void *server);
 
+/* The objectives of all servers, for attention_options.objectives. */
+struct slo_report summaries_objectives(void *server);
+
 /* For hub_options.summarize. */
 void summaries_answer(void *server, const PbSummaryQuery *query, PbSummary *out, struct arena *mem);
 

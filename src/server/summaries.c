@@ -253,6 +253,14 @@ static struct slo_others slo_others(void *server, struct arena *mem)
 	return (struct slo_others){ histories, n, !others.complete || n < others.n };
 }
 
+struct slo_report summaries_objectives(void *server)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct slo_others others = slo_others(server, mem);
+
+	return slo_tracker_report(((struct server *)server)->counting.slo, &others, mem);
+}
+
 /* ---- this server's part ---- */
 
 static void summarize_slo(struct server *s, PbSummary *out, struct arena *mem)

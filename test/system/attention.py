@@ -18,7 +18,7 @@ from payments import FAST, clock_at
 from servers import Pinfold, cid_of, peer_id, stays, until
 
 SCENARIOS = set()
-READS = re.compile(r"pinfold (status|drift|usage|get|\w+ (ls|get|log|check|status))\b")
+READS = re.compile(r"pinfold (status$|drift|usage|get|slo|\w+ (ls|get|log|check|status))\b")
 
 
 def items(p, key=None):

@@ -3,6 +3,8 @@
 usage: attention_test.py Content|Service|Jobs|Offsite|Database|Owners|Money|Nodes|NodeRestarts|Audiences
 """
 
+import contextlib
+import http.client
 import json
 import os
 import re
@@ -208,6 +210,24 @@ class Service(Installation):
         p.cli("peer", "drain", peer_id("node 0"), "--allow-fewer")
         until(lambda: not self.nodes[0].pins(), "the node is empty")
         self.as_printed()
+
+
+@scenarios
+class Objectives(Installation):
+    def objectives_breached(self):
+        p = self.serve()
+        pin = self.pin("content")
+        self.nodes[0].fault("close")
+        for _ in range(10):
+            self.assertEqual(p.ask("GET", f"/v1/pins/{pin}/content").status, 503)
+        self.assertIn("failed API requests", p.cli("slo", "--check", code=1).stdout)
+        until(lambda: {"nodes_down", "objectives_breached"} & set(items(p)) == {"nodes_down"}, "the node explains it")
+        self.nodes[0].fault("none")
+        yield "api_availability"
+        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", p.port)) as connection:
+            for _ in range(10_000):
+                connection.request("GET", "/v1/usage", headers={"Authorization": f"Bearer {p.key}"})
+                connection.getresponse().read()
 
 
 @scenarios

@@ -169,7 +169,8 @@ foreach name, t : {
 endforeach
 foreach name, suites : {'Content': ['more'], 'Service': ['once', 'more'], 'Owners': ['once', 'more'], 'Audiences': [],
                         'Money': ['once', 'full'], 'Database': ['once', 'more'], 'Nodes': ['once', 'more'],
-                        'Jobs': ['once', 'more'], 'Servers': ['once', 'more'], 'NodeRestarts': ['once', 'full']}
+                        'Jobs': ['once', 'more'], 'Servers': ['once', 'more'], 'Objectives': ['once', 'more'],
+                        'NodeRestarts': ['once', 'full']}
   test('system/attention_' + name.to_lower(), test_python, args: [files('attention_test.py'), name],
     depends: [pinfold, fake_kubo_server, skew_clock, fail_writes], suite: ['system'] + suites, timeout: 900,
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path(), 'FAIL_WRITES': fail_writes.full_path()})

@@ -57,6 +57,8 @@ static const struct check {
 	{ .name = "follows", .run = check_follows, .every_us = USUAL_US },
 	{ .name = "gateway", .run = check_gateway_url, .every_us = USUAL_US },
 	{ .name = "opt-outs", .run = check_opt_outs, .every_us = USUAL_US },
+	/* It comes last, because it looks at the findings of the others. */
+	{ .name = "objectives", .run = check_objectives, .every_us = USUAL_US },
 };
 
 /* For whom the checks run.  Each has its own rest between two passes. */
@@ -241,6 +243,14 @@ static void fail_pass(struct attention *a, size_t i, const struct err *why)
 	rest(a, i);
 }
 
+static void list_present(const struct attention *a, bool present[ATTENTION_CODES])
+{
+	for (size_t i = 0; i < ARRAY_LEN(checks); i++)
+		for (enum attention_code code = 0; a->states[i].last && code < ATTENTION_CODES;
+		     code++)
+			present[code] |= findings_have(a->states[i].last, code);
+}
+
 static void run_page(struct attention *a, size_t i, struct node_list nodes)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -259,6 +269,7 @@ static void run_page(struct attention *a, size_t i, struct node_list nodes)
 	if (!state->running)
 		state->running = findings_new();
 	step.found = state->running;
+	list_present(a, step.present);
 	ok = checks[i].run(&step, &err);
 	state->reads += step.reads;
 	if (!ok) {

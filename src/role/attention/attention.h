@@ -16,6 +16,7 @@
 #include "service/leftovers.h"
 #include "service/owners.h"
 #include "service/peers.h"
+#include "slo/slo.h"
 
 struct attention_options { /* what they point to outlives the list */
 	struct store *store;
@@ -41,6 +42,7 @@ struct attention_options { /* what they point to outlives the list */
 	uint64_t (*held_back)(void *ctx);
 	struct backlog_sample (*copies)(void *ctx);
 	struct unplaced_seen (*unplaced)(void *ctx, size_t max, struct arena *mem);
+	struct slo_report (*objectives)(void *ctx);
 	/* The number of active servers.  NULL outside a cluster. */
 	unsigned (*servers)(void *ctx);
 	/* Adds the items of a cluster store's database, without waiting for it.  May be NULL. */

@@ -18,6 +18,7 @@ struct check_step { /* one page of a pass */
 	size_t page; /* rows */
 	struct arena *mem;
 	struct backlog_meter *backlog;
+	bool present[ATTENTION_CODES]; /* in the last pass of any check */
 
 	struct check_cursor *cursor;
 	struct findings *found; /* of the pass so far */
@@ -57,7 +58,7 @@ struct subject check_node_subject(const struct peer_row *node, struct arena *mem
 check_fn check_jobs, check_stored_jobs;
 
 /* check_service.c */
-check_fn check_holds, check_store, check_servers, check_backlog;
+check_fn check_holds, check_store, check_servers, check_backlog, check_objectives;
 
 /* check_gateway.c */
 check_fn check_gateway_url, check_opt_outs;

@@ -2,11 +2,13 @@
 #include "backup/sender.h"
 #include "model/time_text.h"
 #include "role/attention/check.h"
+#include "role/attention/objectives.h"
 #include "service/lost_server.h"
 #include "service/recovery.h"
 
 #define BACKUP_OLD_US (26 * US_PER_H) /* a daily backup may be late */
 #define KEYS_READ     100
+#define REPORT_READS  1000 /* that cost as much as merging the samples of the objectives */
 
 static void add_fact(struct check_step *step, enum attention_code code, const char *detail)
 {
@@ -175,5 +177,26 @@ bool check_backlog(struct check_step *step, struct err *err UNUSED)
 						  .code = ATTENTION_BACKLOG,
 						  .count = now.waiting,
 						  .detail = backlog_text(estimate, step->mem) });
+	return true;
+}
+
+/* ---- the objectives ---- */
+
+bool check_objectives(struct check_step *step, struct err *err UNUSED)
+{
+	const struct attention_options *o = step->options;
+	struct slo_report report;
+
+	if (!o->objectives)
+		return true;
+	step->reads += REPORT_READS;
+	report = o->objectives(o->ctx);
+	for (enum slo_objective objective = 0; objective < SLO_OBJECTIVES; objective++)
+		if (report.results[objective].status == SLO_BREACHED &&
+		    !objective_is_explained(objective, step->present))
+			findings_add_subject(
+				step->found, ATTENTION_OBJECTIVES_BREACHED,
+				(struct subject){ .type = SUBJECT_OBJECTIVE,
+						  .id = slice_str(slo_name(objective)) });
 	return true;
 }

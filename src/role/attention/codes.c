@@ -572,6 +572,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "copies are waiting to be pinned.",
 		.command = "pinfold drift",
 	},
+	[ATTENTION_OBJECTIVES_BREACHED] = {
+		.name = "objectives_breached",
+		.severity = SEVERITY_INFO,
+		.one = "service level objective was breached in the last 30 minutes.",
+		.many = "service level objectives were breached in the last 30 minutes.",
+		.command = "pinfold slo",
+	},
 };
 
 const struct attention_kind *attention_kind(enum attention_code code)

@@ -22,10 +22,10 @@ struct findings {
 
 const char *subject_type_name(enum subject_type type)
 {
-	static const char *const names[SUBJECT_TYPES] = { "pin",     "node",       "owner",
-							  "invoice", "webhook",    "follow",
-							  "check",   "transfer",   "job",
-							  "copy",    "certificate" };
+	static const char *const names[SUBJECT_TYPES] = { "pin",     "node",        "owner",
+							  "invoice", "webhook",     "follow",
+							  "check",   "transfer",    "job",
+							  "copy",    "certificate", "objective" };
 
 	assert(type < SUBJECT_TYPES);
 	return names[type];
@@ -36,7 +36,8 @@ bool subject_is_of_service(enum subject_type type)
 	static const bool types[SUBJECT_TYPES] = { [SUBJECT_NODE] = true,
 						   [SUBJECT_CHECK] = true,
 						   [SUBJECT_JOB] = true,
-						   [SUBJECT_CERTIFICATE] = true };
+						   [SUBJECT_CERTIFICATE] = true,
+						   [SUBJECT_OBJECTIVE] = true };
 
 	return types[type];
 }
@@ -144,6 +145,11 @@ void findings_add_all(struct findings *into, const struct findings *from)
 	for (enum attention_code code = 0; code < ATTENTION_CODES; code++)
 		for (const struct tally *t = map_first(&from->by_owner[code]); t; t = map_next(t))
 			add_to(tally_of(into, code, map_key(t)), t, into->mem);
+}
+
+bool findings_have(const struct findings *all, enum attention_code code)
+{
+	return map_first(&all->by_owner[code]) != NULL;
 }
 
 /* ---- items ---- */

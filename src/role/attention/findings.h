@@ -22,6 +22,7 @@ enum subject_type {
 	SUBJECT_JOB,
 	SUBJECT_COPY,
 	SUBJECT_CERTIFICATE,
+	SUBJECT_OBJECTIVE,
 	SUBJECT_TYPES
 };
 
@@ -62,6 +63,9 @@ void findings_merge(struct findings *into, const struct findings *from, bool par
 
 /* Adds the findings of another check to the counts. */
 void findings_add_all(struct findings *into, const struct findings *from);
+
+/* Whether there is a finding of this code, for any owner. */
+bool findings_have(const struct findings *all, enum attention_code code);
 
 struct attention_item {
 	enum attention_code code;

@@ -1,4 +1,4 @@
-attention_needs = [nodes, backup]
+attention_needs = [nodes, backup, slo]
 role_attention = declare_dependency(
   link_with: static_library('role_attention',
     'attention.c',
@@ -11,11 +11,11 @@ role_attention = declare_dependency(
     'check_pins.c',
     'check_service.c',
     'codes.c',
-    'findings.c', 'garbage.c',
+    'findings.c', 'garbage.c', 'objectives.c',
     include_directories: inc, dependencies: attention_needs),
   include_directories: inc, dependencies: attention_needs)
 
-foreach t : ['backlog', 'findings']
+foreach t : ['backlog', 'findings', 'objectives']
   test('role/attention/' + t, executable('attention_' + t + '_test', t + '_test.c',
     dependencies: [role_attention, cmocka]), suite: 'unit')
 endforeach
