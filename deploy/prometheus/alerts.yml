@@ -103,6 +103,7 @@ groups:
           description: '`pinfold status` reports {{ $labels.code }}, with a count of {{ $value }}.'
           runbook_url: docs/operating/runbooks.md#pinfoldattentionwarning
 
+  # The label peer is the peer ID. The descriptions use the node's name if it has one.
   - name: pinfold-node-alerts
     interval: 30s
     rules:
@@ -112,7 +113,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A Kubo node does not answer.
-          description: 'Node {{ $labels.peer }} does not answer.'
+          description: >-
+            Node {{ with printf "peer_name_info{job=%q, peer=%q}" $labels.job $labels.peer | query -}}
+            {{ . | first | label "name" }}{{ else }}{{ $labels.peer }}{{ end }}
+            does not answer.
           runbook_url: docs/operating/runbooks.md#pinfoldnodedown
 
       # 1 GiB is the default of planner.keep_free. Both gauges are 0 until a node has been measured.
@@ -125,7 +129,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A Kubo node has less than 10% or 1 GiB of its repository free.
-          description: 'Node {{ $labels.peer }} has {{ $value | humanize1024 }}B free.'
+          description: >-
+            Node {{ with printf "peer_name_info{job=%q, peer=%q}" $labels.job $labels.peer | query -}}
+            {{ . | first | label "name" }}{{ else }}{{ $labels.peer }}{{ end }}
+            has {{ $value | humanize1024 }}B free.
           runbook_url: docs/operating/runbooks.md#pinfoldnodefull
 
       - alert: PinfoldDiskFull
@@ -134,7 +141,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A Kubo node cannot write for lack of space.
-          description: 'The disk of node {{ $labels.peer }} is full.'
+          description: >-
+            The disk of node {{ with printf "peer_name_info{job=%q, peer=%q}" $labels.job $labels.peer | query -}}
+            {{ . | first | label "name" }}{{ else }}{{ $labels.peer }}{{ end }}
+            is full.
           runbook_url: docs/operating/runbooks.md#pinfolddiskfull
 
       # Damage that was repaired also tells of a failing disk.
@@ -143,7 +153,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A scrub has found missing or corrupt blocks.
-          description: 'Copies on node {{ $labels.peer }} were found damaged in the last 6 hours.'
+          description: >-
+            Copies on node {{ with printf "peer_name_info{job=%q, peer=%q}" $labels.job $labels.peer | query -}}
+            {{ . | first | label "name" }}{{ else }}{{ $labels.peer }}{{ end }}
+            were found damaged in the last 6 hours.
           runbook_url: docs/operating/runbooks.md#pinfoldblocksdamaged
 
       - alert: PinfoldCopiesDamaged
@@ -152,7 +165,10 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: Damaged copies are neither repaired nor replaced.
-          description: 'Node {{ $labels.peer }} has {{ $value }} damaged copies.'
+          description: >-
+            Node {{ with printf "peer_name_info{job=%q, peer=%q}" $labels.job $labels.peer | query -}}
+            {{ . | first | label "name" }}{{ else }}{{ $labels.peer }}{{ end }}
+            has {{ $value }} damaged copies.
           runbook_url: docs/operating/runbooks.md#pinfoldcopiesdamaged
 
       - alert: PinfoldCopiesMissing

@@ -173,21 +173,36 @@ void metrics_show(struct metrics *m, enum metric metric, const char *label, int6
 	metrics_show_with(m, metric, label, 0, value);
 }
 
-void metrics_show_with(struct metrics *m, enum metric metric, const char *label, unsigned b,
-		       int64_t value)
+static void show(struct metrics *m, enum metric metric, const char *label, const char *second,
+		 int64_t value)
 {
 	const struct metric_def *def = &metric_defs[metric];
 	struct shown *shown = &m->shown[metric];
 
-	assert(has_free_label(def) && b < label_values(def, 1));
+	assert(has_free_label(def));
 	if (shown->n++ >= METRICS_FREE_MAX)
 		return;
 	buf_printf(&shown->text, "%s{%s=\"", def->name, def->labels[0].name);
 	put_label_text(&shown->text, label);
-	if (def->labels[1].name)
-		buf_printf(&shown->text, "\",%s=\"%s", def->labels[1].name,
-			   def->labels[1].values[b]);
+	if (second) {
+		buf_printf(&shown->text, "\",%s=\"", def->labels[1].name);
+		put_label_text(&shown->text, second);
+	}
 	buf_printf(&shown->text, "\"} %" PRId64 "\n", value);
+}
+
+void metrics_show_with(struct metrics *m, enum metric metric, const char *label, unsigned b,
+		       int64_t value)
+{
+	const struct metric_def *def = &metric_defs[metric];
+
+	assert(b < label_values(def, 1));
+	show(m, metric, label, def->labels[1].name ? def->labels[1].values[b] : NULL, value);
+}
+
+void metrics_show_info(struct metrics *m, enum metric metric, const char *label, const char *second)
+{
+	show(m, metric, label, second, 1);
 }
 
 /* Millionths as a decimal number with at least one digit after the point: a bound must

@@ -50,6 +50,7 @@ enum metric {
 	METRIC_NATS_UP,           /* gauge */
 	METRIC_DEAD_LETTERS,      /* gauge */
 	METRIC_PEER_UP,           /* gauge, free: peer */
+	METRIC_PEER_NAME,         /* gauge, free: peer and name */
 	METRIC_PEER_DISK_FULL,    /* gauge, free: peer */
 	METRIC_DAMAGED_COPIES,    /* gauge, free: peer */
 	METRIC_SCRUB_BYTES,       /* counter, free: peer */
@@ -203,6 +204,10 @@ void metrics_show(struct metrics *m, enum metric metric, const char *label, int6
 /* The same for a metric with a second label, whose value has the index `b`. */
 void metrics_show_with(struct metrics *m, enum metric metric, const char *label, unsigned b,
 		       int64_t value);
+
+/* The value 1, for a metric with two free labels. */
+void metrics_show_info(struct metrics *m, enum metric metric, const char *label,
+		       const char *second);
 
 enum metrics_format { METRICS_TEXT, METRICS_OPENMETRICS };
 

@@ -132,13 +132,13 @@ static bool is_served(struct counting *c, const struct peer_row *peer)
 	return fleet_node(hub_fleet(c->hub), peer->peer_no, &node);
 }
 
-/* Without this, the node of a dead worker would just vanish from peer_up. */
-static bool find_unserved(struct counting *c, struct err *err)
+/* Without the unserved ones, the node of a dead worker would just vanish from peer_up. */
+static bool read_peers(struct counting *c, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	int64_t since = clock_wall_us(c->clock) - c->peer_up_us;
 	struct peer_row *peers = NULL;
-	struct buf ids = { 0 };
+	struct buf ids = { 0 }, names = { 0 };
 	size_t n = 0;
 
 	if (exports_nodes(c) && !store_peers(c->store, mem, &peers, &n, err))
@@ -147,9 +147,15 @@ static bool find_unserved(struct counting *c, struct err *err)
 		if (peers[i].wish != PEER_FORGOTTEN && peers[i].last_seen > 0 &&
 		    peers[i].last_seen < since && !is_served(c, &peers[i]))
 			buf_printf(&ids, "%.*s%c", SLICE_FMT(peers[i].peer_id), 0);
+	for (size_t i = 0; i < n; i++)
+		if (peers[i].wish != PEER_FORGOTTEN && peers[i].name.len > 0)
+			buf_printf(&names, "%.*s%c%.*s%c", SLICE_FMT(peers[i].peer_id), 0,
+				   SLICE_FMT(peers[i].name), 0);
 	pthread_mutex_lock(&c->lock);
 	buf_free(&c->unserved);
+	buf_free(&c->names);
 	c->unserved = ids;
+	c->names = names;
 	pthread_mutex_unlock(&c->lock);
 	return true;
 }
@@ -169,6 +175,11 @@ static void collect_worker(void *ctx, struct metrics *m)
 	pthread_mutex_lock(&c->lock);
 	for (struct slice rest = buf_slice(&c->unserved); rest.len > 0;)
 		metrics_show(m, METRIC_PEER_UP, (const char *)slice_cut(&rest, 0).ptr, 0);
+	for (struct slice rest = buf_slice(&c->names); rest.len > 0;) {
+		const char *id = (const char *)slice_cut(&rest, 0).ptr;
+
+		metrics_show_info(m, METRIC_PEER_NAME, id, (const char *)slice_cut(&rest, 0).ptr);
+	}
 	pthread_mutex_unlock(&c->lock);
 	metrics_set(m, METRIC_WORKER_FAILURES, METRIC_FAILURE_IPFS, 0, (int64_t)failures);
 }
@@ -299,7 +310,7 @@ static bool ask_store(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struc
 		return true;
 	ok = keys_read_again(c->keys, err);
 	ok = read_pins(c, err) && ok;
-	ok = find_unserved(c, err) && ok;
+	ok = read_peers(c, err) && ok;
 	atomic_store(&c->asked, false);
 	wakeup_knock(&c->answered);
 	return ok;
@@ -357,6 +368,7 @@ void counting_stop(struct counting *c)
 	role_thread_stop(c->slo_thread);
 	role_thread_stop(c->asking);
 	buf_free(&c->unserved);
+	buf_free(&c->names);
 	failure_tally_free(&c->failures);
 	wakeup_deinit(&c->answered);
 }

@@ -36,6 +36,7 @@ struct counting { /* all of it outlives the requests for /metrics */
 	int64_t started_at;            /* mono */
 	pthread_mutex_t lock;          /* of the next */
 	struct buf unserved;           /* ids of peers that no worker serves, each with a NUL */
+	struct buf names;              /* the id and the name of each named peer, likewise */
 	struct failure_tally failures; /* of remote nodes; also under the lock */
 	atomic_uint servers;           /* active ones; 0 outside a cluster */
 	struct reconciler *reconciler;

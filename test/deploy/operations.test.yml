@@ -16,6 +16,8 @@ tests:
     input_series:
       - series: 'peer_up{job="pinfold", instance="a", peer="dead"}'
         values: 0x10 1x10
+      - series: 'peer_name_info{job="pinfold", instance="a", peer="dead", name="rack 7"}'
+        values: 1x20
       - series: 'peer_up{job="pinfold", instance="a", peer="moved"}'
         values: 0x20
       - series: 'peer_up{job="pinfold", instance="b", peer="moved"}'
@@ -28,7 +30,7 @@ tests:
           - exp_labels: {job: pinfold, peer: dead, severity: warning}
             exp_annotations:
               summary: A Kubo node does not answer.
-              description: Node dead does not answer.
+              description: Node rack 7 does not answer.
               runbook_url: docs/operating/runbooks.md#pinfoldnodedown
       - {alertname: PinfoldNodeDown, eval_time: 12m, exp_alerts: []}
 

@@ -59,6 +59,7 @@ class Metrics(Story):
             s.recv(1000)
         p.cli("store", "backup", str(self.dir / "backup"), "--data", str(p.dir))
         p.cli("pin", "verify", pins[-1], "--wait")
+        p.cli("node", "set", "1", "--name", "first")
         p.pin(cid_of("short"), ttl="1s")
         kubo.fault("fail", on="pin/add", text="context deadline exceeded")
         p.pin(cid_of("unfetchable"))

@@ -191,10 +191,14 @@ class ShortLimits(Monitored):
     def test_5_a_stopped_kubo_fires_the_node_and_drift_alerts(self):
         alerts = "PinfoldNodeDown", "GlobalDriftTooHigh"
         self.wait_until_resolved(*alerts)
+        self.pinfold.cli("node", "set", "1", "--name", "rack-7")
+        until(lambda: self.prometheus.query("peer_name_info"), "the name is scraped")
         self.kubo.stop()
         self.pin_new_content(30)
         fired = self.wait_until_firing(*alerts)
         self.assertEqual(fired["PinfoldNodeDown"]["labels"]["peer"], self.pinfold.peers()[0]["id"])
+        self.assertEqual(fired["PinfoldNodeDown"]["annotations"]["description"], "Node rack-7 does not answer.")
+        self.assertIn(self.kubo.url, self.pinfold.cli("status").stdout)  # as its runbook says
         self.fake("--port", str(self.kubo.port), "--room", str(2**40))
         self.wait_until_resolved(*alerts)
 
