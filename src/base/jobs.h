@@ -28,6 +28,7 @@
 #define JOB_INVOICE              "invoice"
 #define JOB_CLOSING              "monthly invoice"
 #define JOB_USAGE                "daily usage"
+#define JOB_NATS                 "connection to NATS"
 #define JOB_STORE_READ           "read of the store"
 #define JOB_CERTIFICATE_EXPIRING "certificate expiring"
 #define JOB_CERTIFICATE_EXPIRED  "certificate expired"

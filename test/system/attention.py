@@ -121,7 +121,8 @@ class Installation(servers.Story):
         critical = any(other["severity"] == "critical" for other in items(p).values())
         shown = p.cli("status", "--check", code=int(critical)).stdout
         self.assertIn(f"{item['severity']} {code}: ", shown.split("\nserver ")[0])
-        self.assertIn(f"Run: {item['command']}\n", p.cli("status").stdout)
+        advises = f"Run: {item['command']}\n" in p.cli("status").stdout
+        self.assertEqual(advises, item["command"] != "pinfold status")
         self.assertGreater(metric(p)[code, item["severity"]], 0)
         until(lambda: re.search(f'attention={code} .*msg="needs attention', p.log.read_text()), "it is logged")
         self.has_run_command = False

@@ -242,6 +242,10 @@ class Jobs(Installation):
         yield "No such file"
         moved.rename(secrets)
 
+    def test_a_dead_nats_has_a_remedy_of_its_own(self):
+        p = self.serve(nats=f"nats://127.0.0.1:{servers.free_port()}")
+        until(lambda: "`pinfold bus status --nats URL`" in p.cli("status").stdout, "the remedy is shown")
+
     def certificates_expiring(self):
         p = self.serve_with_tls()
         self.assertEqual(items(p), {})

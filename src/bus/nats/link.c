@@ -77,7 +77,7 @@ static int64_t now_us(struct nats_link *l)
 	return clock_mono_us(&l->clock);
 }
 
-static const struct job_run link_job = { .job = "connection to NATS" };
+static const struct job_run link_job = { .job = JOB_NATS };
 
 static void complain(struct nats_link *l, const struct err *err)
 {

@@ -39,6 +39,7 @@ static void print_item(struct arena *mem, const json_t *item, bool with_owners)
 	const json_t *affected = json_object_get(item, "affected");
 	const json_int_t count = json_integer_value(json_object_get(item, "count"));
 	const size_t n = json_array_size(affected);
+	const char *command = text_of(mem, item, "command");
 
 	print_wrapped(arena_printf(mem, "%s %s: %s", text_of(mem, item, "severity"),
 				   text_of(mem, item, "code"), text_of(mem, item, "message")));
@@ -46,9 +47,13 @@ static void print_item(struct arena *mem, const json_t *item, bool with_owners)
 		print_subject(mem, json_array_get(affected, i), with_owners);
 	if (n > 0 && count > (json_int_t)n)
 		printf(INDENT "and %lld more\n", (long long)(count - (json_int_t)n));
-	printf(INDENT "%s: %s\n\n",
-	       json_is_true(json_object_get(item, "needs_admin")) ? "Ask an admin to run" : "Run",
-	       text_of(mem, item, "command"));
+	/* The log and the console name this command for the details, which were just printed. */
+	if (strcmp(command, "pinfold status") != 0)
+		printf(INDENT "%s: %s\n",
+		       json_is_true(json_object_get(item, "needs_admin")) ? "Ask an admin to run"
+									  : "Run",
+		       command);
+	putchar('\n');
 }
 
 void print_attention(struct arena *mem, const json_t *list)

@@ -60,6 +60,12 @@ static const char *remedy_for_store(const struct job_failure *f UNUSED, struct a
 	return "Run `pinfold store check`.";
 }
 
+static const char *remedy_for_nats(const struct job_failure *f UNUSED, struct arena *mem UNUSED)
+{
+	return "Messages go over gRPC meanwhile. Start NATS, and test it with `pinfold bus status "
+	       "--nats URL`.";
+}
+
 static const struct job_item {
 	const char *job;
 	enum attention_code code;
@@ -98,6 +104,10 @@ static const struct job_item {
 	  .code = ATTENTION_JOBS_FAILING,
 	  .type = SUBJECT_JOB,
 	  .remedy = remedy_for_store },
+	{ .job = JOB_NATS,
+	  .code = ATTENTION_JOBS_FAILING,
+	  .type = SUBJECT_JOB,
+	  .remedy = remedy_for_nats },
 	{ .job = JOB_CERTIFICATE_EXPIRING,
 	  .code = ATTENTION_CERTIFICATES_EXPIRING,
 	  .type = SUBJECT_CERTIFICATE },
