@@ -32,6 +32,7 @@ static struct run {
 bool __wrap_nats_open(const struct nats_target *target, struct nats_connection **out,
 		      struct err *err);
 void __wrap_nats_close(struct nats_connection *c);
+struct sockaddr_storage __wrap_nats_server_address(const struct nats_connection *c);
 void __wrap_nats_publish(struct nats_connection *c, const struct nats_outgoing *out);
 bool __wrap_nats_wait(struct nats_connection *c, int ms, int wake_fd, struct err *err);
 natsMsg *__wrap_nats_next(struct nats_connection *c);
@@ -42,6 +43,11 @@ bool __wrap_nats_open(const struct nats_target *target UNUSED, struct nats_conne
 {
 	*out = (struct nats_connection *)&run;
 	return true;
+}
+
+struct sockaddr_storage __wrap_nats_server_address(const struct nats_connection *c UNUSED)
+{
+	return (struct sockaddr_storage){ 0 };
 }
 
 void __wrap_nats_close(struct nats_connection *c UNUSED)

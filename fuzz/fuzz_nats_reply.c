@@ -1,7 +1,8 @@
-/* A reply of JetStream's API, read as the state of a stream and as a dead letter. */
+/* A reply of JetStream's API, read as the state of a stream and as a dead letter; or a greeting. */
 #include "fuzz_target.h"
 
 #include "bus/nats/admin.h"
+#include "bus/nats/greeting.h"
 
 static struct slice reply;
 
@@ -33,11 +34,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct nats_stream_state state;
+	char version[NATS_VERSION_MAX];
 	struct dead_letter letter;
 	struct err err = { 0 };
 
 	nats_Open(-1); /* messages need the library, which a real connection would open */
 	reply = SLICE_OF(data, size);
+	nats_greeting_version(reply, version);
+	assert(strlen(version) < sizeof(version));
 	if (nats_stream_state(NULL, NATS_DLQ, &state, &err))
 		assert(state.exists || state.messages == 0);
 	if (!nats_dead_letter(NULL, 1, mem, &letter, &err))

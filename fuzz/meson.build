@@ -11,7 +11,8 @@ foreach group, functions : {
   'fetch_body': ['fetch_body'],
   'invoke': ['grpc_invoke'],
   'nats_call': ['nats_api_call'],
-  'nats_connection': ['nats_open', 'nats_close', 'nats_publish', 'nats_wait', 'nats_next', 'nats_reply_tag'],
+  'nats_connection': ['nats_open', 'nats_close', 'nats_publish', 'nats_wait', 'nats_next', 'nats_reply_tag',
+    'nats_server_address'],
   'wait': ['http_response_keep_connection', 'http_response_wait', 'http_token_wake', 'http_token_release'],
 }
   wrap += {group: declare_dependency(link_args: '-Wl,--wrap=' + ',--wrap='.join(functions))}

@@ -1,7 +1,7 @@
 bus_needs = [base, model, json, threads, dependency('libnats'), dependency('libcrypto')]
 bus = declare_dependency(
   link_with: static_library('bus', 'bus.c', 'bus_json.c', 'events.c', 'local/bus_local.c', 'local/cid_queue.c',
-    'local/message.c', 'nats/admin.c', 'nats/connection.c',
+    'local/message.c', 'nats/admin.c', 'nats/connection.c', 'nats/greeting.c',
     'nats/link.c', 'nats/streams.c',
     include_directories: inc, dependencies: bus_needs),
   dependencies: bus_needs)

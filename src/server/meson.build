@@ -35,6 +35,7 @@ server = declare_dependency(
     'runtime/stop_signal.c',
     'stopping.c',
     'summaries.c',
+    'system_view.c',
     'timekeeper.c',
     'tracing_env.c',
     'transfer_threads.c',

@@ -133,6 +133,14 @@ bool nodes_make_worker(struct server *s, struct err *err) MUST_CHECK;
 /* Gives the API its nodes, and the callbacks that add and remove them.  The hub has started. */
 void nodes_offer(struct server *s, struct api_options *api);
 
+/* ---- system_view.c ---- */
+
+/* For api_orders.system. */
+struct system_view system_view_read(void *server, struct arena *mem);
+
+/* Sets the members of `out` that another server's view shows of this one. */
+void system_view_summarize(struct server *s, PbSummary *out, struct arena *mem);
+
 /* ---- summaries.c ---- */
 
 /* Sets the API's callbacks for what is known by shard, whose context is the server. */

@@ -474,7 +474,8 @@ static void make_api(struct server *s)
 			    .refresh_gauges = refresh_gauges,
 			    .shortage = tell_shortage,
 			    .sweep = order_sweep,
-			    .members = membership_view }
+			    .members = membership_view,
+			    .system = system_view_read }
 	};
 	nodes_offer(s, &api);
 	summaries_offer(&api.orders);

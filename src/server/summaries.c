@@ -347,6 +347,8 @@ void summaries_answer(void *server, const PbSummaryQuery *query, PbSummary *out,
 		out->unplaced_cids[i] = entry_of(seen.at[i].cid, mem);
 		out->unplaced_cids[i]->missing = seen.at[i].copies;
 	}
+	if (query->system)
+		system_view_summarize(s, out, mem);
 	if (query->slo)
 		summarize_slo(s, out, mem);
 	if (query->spread) {

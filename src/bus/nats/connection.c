@@ -144,6 +144,15 @@ bool nats_open(const struct nats_target *target, struct nats_connection **out, s
 	return true;
 }
 
+struct sockaddr_storage nats_server_address(const struct nats_connection *c)
+{
+	struct sockaddr_storage address = { 0 };
+	socklen_t len = sizeof(address);
+
+	(void)getpeername(c->fd, (struct sockaddr *)&address, &len);
+	return address;
+}
+
 void nats_close(struct nats_connection *c)
 {
 	if (!c)

@@ -9,6 +9,7 @@
 
 #include <jansson.h>
 #include <nats/nats.h>
+#include <sys/socket.h>
 
 #include "base/arena.h"
 #include "base/err.h"
@@ -21,6 +22,9 @@ bool nats_open(const struct nats_target *target, struct nats_connection **out,
 	       struct err *err) MUST_CHECK;
 void nats_close(struct nats_connection *c); /* NULL is fine */
 DEFINE_CLEANUP(struct nats_connection, nats_close)
+
+/* The address of the server; its family is 0 if it is unknown. */
+struct sockaddr_storage nats_server_address(const struct nats_connection *c);
 
 struct nats_outgoing {
 	const char *subject;

@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "bus/bus_json.h"
+#include "bus/nats/greeting.h"
 #include "bus/nats/streams.h"
 
 #define IN_FLIGHT_MAX 4096
@@ -58,6 +59,8 @@ struct nats_link {
 	struct outgoing_list queued;
 	struct buf wanted[NATS_DLQ]; /* keys, by topic */
 	bool wanted_changed;
+	struct sockaddr_storage server; /* of the latest connection */
+	char version[NATS_VERSION_MAX]; /* of that server; empty until somebody asks */
 
 	/* The thread's own. */
 	struct nats_connection *conn;
@@ -466,6 +469,10 @@ static bool connect_link(struct nats_link *l, struct err *err)
 {
 	if (!nats_open(&l->options.target, &l->conn, err))
 		return false;
+	pthread_mutex_lock(&l->lock);
+	l->server = nats_server_address(l->conn);
+	l->version[0] = '\0';
+	pthread_mutex_unlock(&l->lock);
 	l->heard_at = now_us(l);
 	l->failed_at = l->heard_at - RETRY_US; /* up with the first reply */
 	l->streams_at = 0;
@@ -595,4 +602,24 @@ uint64_t nats_link_failures(struct nats_link *l)
 uint64_t nats_link_dead_letters(struct nats_link *l)
 {
 	return l ? l->dead_letters : 0;
+}
+
+const char *nats_link_version(struct nats_link *l, struct arena *mem)
+{
+	char *version = arena_alloc(mem, NATS_VERSION_MAX);
+	struct sockaddr_storage server;
+
+	if (!nats_link_is_up(l))
+		return "";
+	pthread_mutex_lock(&l->lock);
+	server = l->server;
+	memcpy(version, l->version, NATS_VERSION_MAX);
+	pthread_mutex_unlock(&l->lock);
+	if (*version)
+		return version;
+	nats_ask_version(&server, version);
+	pthread_mutex_lock(&l->lock);
+	memcpy(l->version, version, NATS_VERSION_MAX);
+	pthread_mutex_unlock(&l->lock);
+	return version;
 }

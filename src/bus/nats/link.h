@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "base/arena.h"
 #include "base/jobs.h"
 #include "bus/bus.h"
 #include "bus/nats/target.h"
@@ -47,6 +48,9 @@ void nats_link_follow(struct nats_link *link, enum bus_topic topic, const uint32
 
 /* Whether JetStream answers, and every followed consumer exists. */
 bool nats_link_is_up(struct nats_link *link);
+
+/* The version of the connected server, in `mem`; empty if it is unknown.  It may wait for two seconds. */
+const char *nats_link_version(struct nats_link *link, struct arena *mem);
 
 /* Queues a message whose CID is in `shard`.  False if the link is down or busy. */
 bool nats_link_send(struct nats_link *link, const struct bus_msg *msg, unsigned shard);

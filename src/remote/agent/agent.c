@@ -107,6 +107,8 @@ static PbWorkerState *read_state(struct agent *a, uint64_t *nodes_hash, struct a
 	buf_free(&peers);
 	failing.process = a->options.process ? a->options.process : "worker";
 	state->failing_jobs = grpc_text(job_report_text(&failing, mem), mem);
+	state->name = grpc_text(slice_str(failing.process), mem);
+	state->release = grpc_text(SLICE_LIT(PINFOLD_VERSION), mem);
 	state->takes_repeats = true;
 	state->uses_nats = nats_link_is_up(a->nats);
 	state->fetches = arena_new_array(mem, PbFetch *, state->n_fetches);

@@ -608,3 +608,36 @@ void fleet_failing_jobs(struct fleet *f, job_report_fn *each, void *ctx)
 	}
 	pthread_mutex_unlock(&f->lock);
 }
+
+static struct fleet_worker describe(struct fleet *f, const struct remote *w, struct arena *mem)
+{
+	struct fleet_worker out = { .name = arena_printf(mem, "%s", w->state->name),
+				    .release = arena_printf(mem, "%s", w->state->release),
+				    .uses_nats = w->state->uses_nats };
+
+	for (size_t i = 0; i < w->state->n_nodes; i++) {
+		const PbNodeState *node = w->state->nodes[i];
+		const struct listed *holder = holder_of(f, node->peer);
+
+		if (node->peer != 0 && holder && holder->worker != w)
+			continue;
+		out.nodes++;
+		out.nodes_up += node->state == NODE_UP;
+	}
+	out.is_standby = out.nodes == 0 && w->state->n_nodes > 0;
+	return out;
+}
+
+struct fleet_worker *fleet_workers(struct fleet *f, struct arena *mem, size_t *n)
+{
+	struct fleet_worker *all;
+
+	*n = 0;
+	pthread_mutex_lock(&f->lock);
+	all = arena_new_array(mem, struct fleet_worker, f->n_workers);
+	for (size_t i = 0; i < f->n_workers; i++)
+		if (f->workers[i]->state)
+			all[(*n)++] = describe(f, f->workers[i], mem);
+	pthread_mutex_unlock(&f->lock);
+	return all;
+}

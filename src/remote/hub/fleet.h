@@ -99,5 +99,15 @@ bool fleet_node_at(struct fleet *fleet, size_t i, struct worker_node *out, bool 
 bool fleet_progress(struct fleet *fleet, uint32_t peer_no, struct slice cid,
 		    struct kubo_progress *out);
 
+struct fleet_worker {
+	const char *name, *release; /* empty if the worker is of 0.5.0 or earlier */
+	size_t nodes, nodes_up;     /* that it holds */
+	bool is_standby;            /* other workers hold all its nodes */
+	bool uses_nats;
+};
+
+/* The workers that have sent a state, in `mem`. */
+struct fleet_worker *fleet_workers(struct fleet *fleet, struct arena *mem, size_t *n);
+
 /* Calls `each`, under the lock, with each worker's failing jobs.  Jobs on a peer that the worker does not hold are left out. */
 void fleet_failing_jobs(struct fleet *fleet, job_report_fn *each, void *ctx);

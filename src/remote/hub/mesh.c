@@ -253,6 +253,7 @@ size_t mesh_summarize(struct mesh *mesh, const PbSummaryQuery *query, struct are
 	*complete = true;
 	for (unsigned i = 0; i < MEMBERS_MAX; i++) {
 		struct err ignored;
+		PbSummary *summary;
 		struct link *link;
 		bool failing;
 
@@ -264,9 +265,12 @@ size_t mesh_summarize(struct mesh *mesh, const PbSummaryQuery *query, struct are
 		pthread_mutex_unlock(&mesh->lock);
 		if (!link)
 			continue;
-		out[n] = failing ? NULL : grpc_invoke(link->queries, &call, mem, &ignored);
-		*complete &= out[n] != NULL;
-		n += out[n] != NULL;
+		summary = failing ? NULL : grpc_invoke(link->queries, &call, mem, &ignored);
+		*complete &= summary != NULL;
+		if (summary) {
+			summary->member = i;
+			out[n++] = summary;
+		}
 		release(link);
 	}
 	return n;

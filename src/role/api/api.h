@@ -27,6 +27,7 @@
 #include "planning/unplaced.h"
 #include "role/api/client_address.h"
 #include "role/api/pace.h"
+#include "role/api/system_view.h"
 #include "role/attention/attention.h"
 #include "role/reconciler/reconciler.h"
 #include "role/reconciler/spread.h"
@@ -76,6 +77,8 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	void (*sweeps)(void *ctx, struct reconciler_state *out);
 	/* The active servers; false outside a cluster.  May be NULL. */
 	bool (*members)(void *ctx, struct roster_view *out);
+	/* Asks the other servers, the database and NATS, which may take seconds.  May be NULL. */
+	struct system_view (*system)(void *ctx, struct arena *mem);
 };
 
 struct invoice;

@@ -348,7 +348,7 @@ route_handler v1_list_audit, v1_verify_audit, v1_erase_audit;
 route_handler v1_add, v1_add_settings, v1_create_upload_link, v1_upload_by_link;
 route_handler v1_list_follows, v1_add_follow, v1_get_follow, v1_check_follow, v1_remove_follow;
 route_handler v1_publish_site, v1_roll_back_site, v1_export_site_key, v1_import_site_key;
-route_handler v1_slo, v1_attention, v1_dismiss_attention, v1_summary, v1_count_overdue,
+route_handler v1_slo, v1_attention, v1_dismiss_attention, v1_summary, v1_system, v1_count_overdue,
 	v1_bulk_parse;
 route_handler v1_events, v1_unbind_peer;
 route_handler v1_store_backup, v1_stream_backup, v1_store_check;

@@ -106,6 +106,7 @@ api = declare_dependency(
     'v1/v1_removed.c',
     'v1/v1_risks.c',
     'v1/v1_summary.c',
+    'v1/v1_system.c',
     'v1/v1_bulk_parse.c',
     'v1/v1_sessions.c',
     'v1/v1_sites.c',

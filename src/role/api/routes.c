@@ -85,6 +85,7 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/peers/{peer}/dependents", ACTION_CLUSTER_READ, false,
 	  v1_peer_dependents },
 	{ METHOD_GET, "/v1/summary", ACTION_CLUSTER_READ, false, v1_summary },
+	{ METHOD_GET, "/v1/system", ACTION_CLUSTER_READ, false, v1_system },
 	{ METHOD_GET, "/v1/risks", ACTION_CLUSTER_READ, false, v1_risks },
 	{ METHOD_POST, "/v1/peers/{peer}/unbind", ACTION_CLUSTER_WRITE, false, v1_unbind_peer,
 	  REPEAT_SAME },

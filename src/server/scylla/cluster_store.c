@@ -413,6 +413,11 @@ void cluster_store_report(struct cluster_store *c, struct findings *found)
 	database_watch_report(c->database_watch, found);
 }
 
+void cluster_store_describe(struct cluster_store *c, struct system_view *view, struct arena *mem)
+{
+	database_describe(store_scylla_session(c->backend), view, mem);
+}
+
 bool cluster_store_unlock(struct cluster_store *c, struct err *err)
 {
 	return loading_set(store_scylla_session(c->backend), c->config->store.scylla.keyspace,

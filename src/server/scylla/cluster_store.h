@@ -36,6 +36,7 @@
 
 struct cluster_store;
 struct findings;
+struct system_view;
 
 struct cluster_use {
 	bool serve;              /* as the server */
@@ -57,6 +58,9 @@ void cluster_store_close(struct cluster_store *c);
 
 /* Adds the attention items that concern the database.  It requires cluster_use.serve. */
 void cluster_store_report(struct cluster_store *c, struct findings *found);
+
+/* Sets the database and its nodes, which it asks for up to two seconds. */
+void cluster_store_describe(struct cluster_store *c, struct system_view *view, struct arena *mem);
 
 /* Lets other processes open a keyspace that `schema apply --for-restore` has locked. */
 bool cluster_store_unlock(struct cluster_store *c, struct err *err) MUST_CHECK;

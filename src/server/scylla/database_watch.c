@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "cql/survey.h"
 #include "server/runtime/role_thread.h"
 #include "store/scylla/advice.h"
 #include "store/scylla/keyspace.h"
@@ -13,6 +14,7 @@
 #include "store/scylla/store_scylla.h"
 #include "store/scylla/tables.h"
 
+#define ANSWER_MS     2000
 #define USUAL_US      US_PER_MIN
 #define WARNED_US     (10 * US_PER_S) /* so that a remedy shows soon */
 #define TOMBSTONES_US US_PER_H        /* for which a read that met too many counts */
@@ -135,4 +137,36 @@ void database_watch_free(struct database_watch *watch)
 	findings_free(watch->settings);
 	pthread_mutex_destroy(&watch->lock);
 	xfree(watch);
+}
+
+/* A node that refuses the query, for lack of a grant, has still answered. */
+static struct database_node_view describe_node(struct cql_node_answer *answer, struct arena *mem)
+{
+	const enum err_code code = answer->err.code;
+	struct database_node_view node = { .address = answer->host,
+					   .version = "",
+					   .answers = answer->connected && code != ERR_TIMEOUT &&
+						      code != ERR_UNAVAILABLE };
+	struct slice cell;
+
+	if (code == ERR_NONE && cql_next_row(&answer->rows, &cell, 1) && cell.len > 0)
+		node.version = arena_printf(mem, "%.*s", SLICE_FMT(cell));
+	return node;
+}
+
+/* The release_version of ScyllaDB is that of the Cassandra it imitates. */
+void database_describe(struct cql *db, struct system_view *view, struct arena *mem)
+{
+	const char *select = cql_is_scylla(db) ? "SELECT version FROM system.versions"
+					       : "SELECT release_version FROM system.local";
+	struct cql_survey survey;
+	struct err ignored;
+
+	view->database = cql_is_scylla(db) ? "ScyllaDB" : "Cassandra";
+	if (!cql_survey(db, select, ANSWER_MS, mem, &survey, &ignored))
+		return;
+	view->database_nodes = arena_new_array(mem, struct database_node_view, survey.n);
+	view->n_database_nodes = survey.n;
+	for (size_t i = 0; i < survey.n; i++)
+		view->database_nodes[i] = describe_node(&survey.at[i], mem);
 }

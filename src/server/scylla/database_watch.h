@@ -6,6 +6,8 @@
 #pragma once
 
 #include "base/clock.h"
+#include "cql/cql.h"
+#include "role/api/system_view.h"
 #include "role/attention/findings.h"
 #include "store/store_ops.h"
 
@@ -21,3 +23,6 @@ void database_watch_free(struct database_watch *watch);
 
 /* Adds what is known now, without a request to the database.  Any thread. */
 void database_watch_report(struct database_watch *watch, struct findings *found);
+
+/* Asks each node for its version, and sets the database and its nodes in `view`. */
+void database_describe(struct cql *db, struct system_view *view, struct arena *mem);

@@ -203,6 +203,8 @@ class Node:
         if table.name == "local":
             features = b"LWT,TABLETS" + (b"" if self.cluster.options.old else b",LWT_WITH_TABLETS,TABLET_OPTIONS")
             return [self.row() | self.old_version() | {"supported_features": features}]
+        if table.name == "versions":
+            return [{"key": b"local", "version": b"2026.1.0"}]
         if table.name in ("config", "settings"):
             mode = f'"{self.sync}"' if table.name == "config" else self.sync
             return [{"name": b"commitlog_sync", "value": mode.encode()}]

@@ -47,6 +47,7 @@ OF_CASSANDRA = {("system_views", "settings"): SETTINGS}
 OF_SCYLLA = {
     ("system", "local"): COLUMNS["system", "local"] | {"supported_features": "text"},
     ("system", "config"): SETTINGS,
+    ("system", "versions"): {"key": "text", "version": "text"},
     ("system_schema", "scylla_keyspaces"): {"keyspace_name": "text", "consistency": "text", "initial_tablets": "int"},
     ("system_schema", "tables"): COLUMNS["system_schema", "tables"] | {"extensions": "frozen<map<text, blob>>"},
     ("system_schema", "scylla_tables"): {
