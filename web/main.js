@@ -19,6 +19,7 @@ import { can, forgetSession, isSeller, isSignedIn, isTenant, resumeSession, sign
 import { initSessionRenewal } from './session_renewal.js';
 import { shell } from './shell.js';
 import { signInPage } from './sign_in.js';
+import { systemPage } from './system.js';
 import { initTheme } from './theme.js';
 import { confirmDroppingUploads, initUploadTray } from './upload_tray.js';
 import { dropUploads, unfinishedUploads } from './uploads.js';
@@ -35,6 +36,7 @@ const SECTIONS = [
   { name: 'names', icon: 'link', needs: 'pins:read', page: followsPage },
   { name: 'removed', icon: 'trash', needs: 'pins:read', page: removedPage },
   { name: 'nodes', icon: 'server', needs: 'cluster:read', page: nodesPage },
+  { name: 'system', icon: 'box', needs: 'cluster:read', page: systemPage },
   { name: 'objectives', icon: 'clock', needs: 'cluster:read', page: objectivesPage },
   { name: 'owners', icon: 'users', needs: 'owners:read', page: ownersPage, detail: ownerPage },
   { name: 'billing', icon: 'invoice', needs: 'billing:read', page: (visit) => (isSeller() ? billingPage : accountPage)(visit) },

@@ -24,11 +24,11 @@ export const empty = (title, text) => h('div', { class: 'empty' }, h('strong', {
 export const notice = (text, tone = 'warn') => h('div', { class: `notice ${tone}` }, h('span', {}, text));
 
 const TONES = Object.entries({
-  good: ['pinned', 'active', 'met', 'paid', 'granted', 'drained', 'delivered'],
+  good: ['pinned', 'up', 'active', 'met', 'paid', 'granted', 'drained', 'delivered'],
   info: ['pinning', 'issued', 'current'],
   warn: ['expiring', 'draining', 'paused', 'past_due', 'unpinning', 'unannounced'],
   bad: ['failed', 'error', 'damaged', 'lost', 'unavailable', 'overdue', 'unresolved', 'refused', 'full', 'unwritable',
-    'down', 'breached', 'denied',
+    'down', 'unreachable', 'breached', 'denied',
     'revoked', 'unserved', 'superseded'],
 });
 

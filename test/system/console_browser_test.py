@@ -43,8 +43,17 @@ class Pages(ConsoleStory):
 
     def test_objectives(self):
         self.open("Objectives", "overview")
-        expect(self.card("Service level objectives").locator(".stat")).to_have_count(4)
+        expect(self.card("Service level objectives").locator(".stat")).to_have_count(6)
         self.check("objectives")
+
+    def test_system(self):
+        self.open("System", "overview")
+        self.see(self.p.ask("GET", "/v1/status").json["version"], self.card("Servers"))
+        self.see("0 to 63", self.card("Servers"))
+        self.see("worker inside this server", self.card("Workers"))
+        self.see("rocksdb", self.card("Database"))
+        self.see("not configured", self.card("NATS"))
+        self.check("system")
 
     def test_a_dropped_file_is_pinned_edited_renewed_and_removed(self):
         self.open("Pins", "upload")
@@ -325,7 +334,7 @@ class SignIn(ConsoleStory):
     def test_no_role_is_offered_a_page_that_the_server_refuses(self):
         self.p.cli("price", "set", "default", "--currency", "USD", "--rate", "0.02")
         for role, scope, links in (("owner-admin", "--owner=staff", 14), ("billing", "--owner=staff", 6),
-                                   ("auditor", "--all-owners", 9), ("operator", "--all-owners", 9),
+                                   ("auditor", "--all-owners", 9), ("operator", "--all-owners", 10),
                                    ("billing", "--all-owners", 6)):
             key = self.p.owner_key("staff", "metrics")
             self.p.cli("role", "add", "key:" + key.split("_")[2], role, scope)
