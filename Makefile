@@ -14,9 +14,10 @@ JOBS ?= 1
 all: setup ## build/pinfold, the tests and the benchmarks
 	@tools/build release
 
-run: setup ## Pinfold on this machine, with a Kubo of its own if there is none; NODES=3 starts three
+run: setup ## Pinfold on this machine, with a Kubo of its own if there is none; NODES=3 starts three, CLUSTER=1 a whole cluster
+	@$(if $(CLUSTER),tools/setup --cluster)
 	@tools/build release pinfold
-	@tools/run $(ARGS)
+	@tools/run$(if $(CLUSTER),-cluster) $(ARGS)
 
 go: setup ## build/ipfs-cluster-scylla, an ipfs-cluster peer with its pinset in ScyllaDB
 	@tools/build release src/lib/libpinfold.a
