@@ -154,6 +154,7 @@ foreach name, t : {
   'availability': ['availability_test.py', [], ['once', 'more']],
   'system_view': ['system_view_test.py', [], ['once', 'more']],
   'run_cluster': ['run_cluster_test.py', [], ['once', 'more']],
+  'production_cluster': ['production_cluster_test.py', [], ['once', 'full']],
   'wrong_clock': ['wrong_clock_test.py', [], ['more']],
 }
   test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],

@@ -1,4 +1,4 @@
-"""Runs the manual's walk-through of both topologies, and checks the example configurations."""
+"""Runs the manual's walk-through of a remote worker, and checks the example configurations."""
 
 import contextlib
 import os
@@ -7,15 +7,12 @@ import signal
 import subprocess
 
 import servers
-from distributed import Nats
 from servers import ROOT, cid_of, free_port
 
 
 class Topologies(servers.Story):
     def test_the_walk_through(self):
-        kubo, scylla = self.fake(), servers.FakeScylla("--nodes", 3, "--replicas", 3)
-        nats = Nats(self.dir)
-        self.addCleanup(nats.stop)
+        kubo = self.fake()
         env = servers.Pinfold(self.dir).env(
             key=False,
             PINFOLD_SERVER=None,
@@ -23,13 +20,9 @@ class Topologies(servers.Story):
             KUBO=kubo.url,
             CID=cid_of("example"),
             ADDRESS=f"127.0.0.1:{free_port()}",
-            ADDRESS2=f"127.0.0.1:{free_port()}",
-            DB="127.0.0.1",
-            PINFOLD_STORE_SCYLLA_PORT=str(scylla.port),
-            NATS=nats.urls[0],
         )
         blocks = re.findall(r"^```sh\n(.*?)^```", (ROOT / "docs/operating/distributed.md").read_text(), re.S | re.M)
-        self.assertEqual(len(blocks), 2)
+        self.assertEqual(len(blocks), 1)
         with subprocess.Popen(
             ["bash", "-euxo", "pipefail", "-c", "".join(blocks)], env=env, cwd=self.dir, start_new_session=True
         ) as shell:
