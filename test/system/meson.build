@@ -352,6 +352,8 @@ test('system/four_kubos_on_cassandra', find_program('python3'), args: [files('fo
   depends: pinfold, env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 900, is_parallel: false, priority: -1)
 test('system/kill9_5', find_program('python3'), args: [files('kill9_test.py'), '5'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 600, priority: 20)
+test('system/cluster_soak', test_python, args: files('cluster_soak_test.py') + ['Soak'], depends: pinfold, env: servers_env,
+  suite: 'soak', timeout: 10800)
 test('system/kill9_200', find_program('python3'), args: [files('kill9_test.py'), '200'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'soak', timeout: 7200)
 if meson.project_build_root() == meson.project_source_root() / 'build' # where the README says it is

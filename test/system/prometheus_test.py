@@ -49,7 +49,7 @@ def shortened(path, limits):
 
 
 class Prometheus:
-    """Runs the example configuration with the target's address and shortened rules."""
+    """Runs the example configuration with the target's address, and with shortened rules unless `limits` is None."""
 
     def __init__(self, directory, pinfold, limits, other_ports=(), worker_ports=(), interval=INTERVAL):
         directory.mkdir()
@@ -60,7 +60,9 @@ class Prometheus:
         (directory / "prometheus.yml").write_text(yaml.safe_dump(config))
         (directory / "pinfold.key").write_text(pinfold.cli("key", "create", "--scope", "metrics").stdout)
         for name in config["rule_files"]:
-            (directory / name).write_text(yaml.safe_dump(shortened(DEPLOY / "prometheus" / name, limits)))
+            path = DEPLOY / "prometheus" / name
+            rules = path.read_text() if limits is None else yaml.safe_dump(shortened(path, limits))
+            (directory / name).write_text(rules)
         self.port = free_port()
         with open(directory / "log", "wb") as log:
             self.process = subprocess.Popen(
@@ -363,4 +365,5 @@ class SeveralServers(Monitored):
         self.wait_until_firing("PinfoldWorkerDown")
 
 
-main()
+if __name__ == "__main__":
+    main()
