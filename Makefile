@@ -57,7 +57,7 @@ test: ## what CI runs: check, simulation, a system test of each feature, unit te
 	@tools/test-run test
 
 test-more: ## the slower system and contract tests, contract tests under ASan, some TSan
-	@tools/setup --test || { echo "0 passed, 1 failed"; exit 1; }
+	@tools/setup --more || { echo "0 passed, 1 failed"; exit 1; }
 	@tools/test-run more
 
 test-full: ## both, and TSan, ASan over system tests, multi-node faults, foreign clients, packages
@@ -88,6 +88,7 @@ fuzz: setup-test ## every decoder for TIME seconds, JOBS at once
 	@tools/fuzz --seconds $(TIME) --jobs $(JOBS)
 
 cov: setup-test ## line coverage of src/ by the tests of `make test` and `make test-more`
+	@tools/setup --more
 	@tools/build cov
 	@find build-cov -name '*.gcda' -delete
 	@tools/test-run cov; tests=$$?; tools/coverage.py build-cov && exit $$tests

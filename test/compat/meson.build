@@ -31,7 +31,7 @@ foreach name, t : {
 endforeach
 foreach name, class : {'rolling': 'Rolling', 'rolling_ab974c57': 'FromSchema7', 'rolling_eafb001b': 'FromSchema6'}
   test('compat/' + name, test_python, args: [files('rolling_test.py'), class], depends: pinfold, env: compat_env,
-    suite: ['system', 'once', 'full'], timeout: 900, priority: 20)
+    suite: ['system', 'once', name == 'rolling' ? 'more' : 'full'], timeout: 900, priority: 20)
 endforeach
 test('compat/striped_logs', test_python, args: files('striped_logs_test.py'), env: compat_env,
   depends: [pinfold, fake_kubo_server, skew_clock, our_client], suite: ['system', 'once', 'full'], timeout: 900)

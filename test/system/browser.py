@@ -29,7 +29,7 @@ class BrowserStory(servers.Story):
         cls.addClassCleanup(playwright.stop)
         chromium = os.environ.get("CHROMIUM") or shutil.which("chromium")
         if not chromium:
-            raise AssertionError("chromium is not on PATH; run tools/setup --full")
+            raise AssertionError("chromium is not on PATH; run tools/setup --more")
         cls.browser = playwright.chromium.launch(executable_path=chromium, args=FLAGS)
         cls.addClassCleanup(cls.browser.close)
 

@@ -215,8 +215,10 @@ foreach name, t : {
   test('system/' + name, test_python, args: [files(t[0]), t[1]], depends: [pinfold, fake_kubo_server, skew_clock],
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()}, suite: ['system', 'once', 'full'], timeout: 1800)
 endforeach
+test('system/console_in_a_browser', test_python, args: [files('console_browser_test.py'), 'Pages', '-k', 'test_system', '-k', 'dropped_file'],
+  depends: pinfold, env: servers_env, suite: ['system', 'once', 'more'], timeout: 600)
 foreach name, suites : {'audit_records': ['once', 'more'], 'grants': [], 'providers': ['more'],
-  'shared_keyspace': ['once', 'more'], 'tenants': ['once', 'full']}
+  'shared_keyspace': ['once', 'more'], 'tenants': ['once', 'more']}
   test('system/' + name, test_python, args: files(name + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system'] + suites, timeout: 900)
 endforeach
@@ -323,6 +325,8 @@ cassandra_env = servers_env + {'BUILD_ROOT': meson.project_build_root(), 'SKEW_C
 test('system/cassandra', find_program('python3'), args: [files('cassandra_test.py'), 'Short'],
   depends: [pinfold, pinfold_next, our_client, store_rows, store_contracts, scylla_deleted], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 900,
   priority: 30)
+test('system/cassandra_changes', find_program('python3'), args: [files('cassandra_test.py'), 'Short.test_contract_of_changes'],
+  depends: [pinfold, our_client, store_rows, store_contracts], env: cassandra_env, suite: ['system', 'once', 'more'], timeout: 600)
 test('system/cassandra_contracts', find_program('python3'), args: [files('cassandra_test.py'), 'Slow'],
   depends: [pinfold, our_client, store_rows, store_contracts], env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 1200,
   priority: 30)
