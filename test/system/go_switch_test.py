@@ -142,6 +142,10 @@ class StateSection(Simulated):
             with mock.patch.dict(os.environ, GOMAXPROCS=threads):
                 self.assertEqual(peer.must("state", "migrate", "--dry-run").stdout, "Would copy 1 pins.\n")
 
+    def test_the_unit_tests_of_the_command(self):
+        done = subprocess.run([servers.ROOT / "tools/go", "test", "-count=1", "./cmd/..."], check=False)
+        self.assertEqual(done.returncode, 0)
+
     def test_a_raft_peer_that_never_had_a_pin_starts(self):
         peer = self.peer(migrated=False, consensus="raft")
         peer.start().stop()

@@ -32,6 +32,11 @@ func withCrdt(run func(context.Context, *dscrdt.Datastore, *cli.Context) error) 
 	}
 }
 
+// offlineDag has no block cache, because a goroutine that nothing waits for fills the cache's filter.
+func offlineDag(ctx context.Context, blocks datastore.Batching) (*ipfslite.Peer, error) {
+	return ipfslite.New(ctx, blocks, nil, nil, nil, &ipfslite.Config{Offline: true, UncachedBlockstore: true})
+}
+
 // useCrdt opens the CRDT datastore for the time of one call. Unlike ipfs-cluster's offline state, it
 // leaves no goroutine behind that would use the closed datastore.
 func (s *settings) useCrdt(ctx context.Context, use func(*dscrdt.Datastore) error) error {
@@ -52,7 +57,7 @@ func (s *settings) useCrdt(ctx context.Context, use func(*dscrdt.Datastore) erro
 	}
 	root := datastore.NewKey(s.Configs().Crdt.DatastoreNamespace)
 	blocks := namespace.Wrap(batching, root.ChildString(crdt.BlocksNs))
-	dag, err := ipfslite.New(ctx, blocks, nil, nil, nil, &ipfslite.Config{Offline: true})
+	dag, err := offlineDag(ctx, blocks)
 	if err != nil {
 		return err
 	}
