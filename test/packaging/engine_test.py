@@ -30,6 +30,8 @@ docker compose exec -T kubo ipfs config Datastore.StorageMax | grep -x 3GB
 run peer check
 docker compose restart
 docker compose up -d --wait
+# A restart starts both containers at once, so Pinfold finds Kubo only with its next heartbeat.
+for attempt in $(seq 30); do {link} && break; sleep 1; done
 {link}
 docker compose exec -T pinfold ls /var/backups/pinfold | grep -c Z | grep -x 1
 {back_up}
