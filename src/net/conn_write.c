@@ -434,7 +434,7 @@ static void send_piece(struct conn *c, struct slice piece)
 	conn_send(c, parts, 3);
 }
 
-static void send_stream_head(struct conn *c)
+static void send_stream_head(struct conn *c, bool ends_early)
 {
 	struct exchange *x = c->x;
 	enum framing framing = x->sized ? FRAME_LENGTH : c->h1.old ? FRAME_CLOSE : FRAME_CHUNKED;
@@ -442,7 +442,7 @@ static void send_stream_head(struct conn *c)
 
 	conn_tell_answered(c, c->x, x->res.status);
 	c->chunked = framing == FRAME_CHUNKED && x->req.method != METHOD_HEAD;
-	c->close_after = must_close(c, x->consume != NULL) || framing == FRAME_CLOSE;
+	c->close_after = must_close(c, x->consume != NULL) || framing == FRAME_CLOSE || ends_early;
 	c->loop->head.len = 0;
 	put_head(c->loop, &x->res, framing, x->length, connection_header(c), &c->loop->head);
 	head = buf_slice(&c->loop->head);
@@ -507,7 +507,7 @@ static void reply_pieces(struct conn *c)
 
 	/* A stream's head goes at once; a consumer's with its first piece. */
 	if (!x->head_sent && (x->stream || n.out.len > 0 || n.end) && !n.failed)
-		send_stream_head(c);
+		send_stream_head(c, n.end && x->res.ends_early);
 	if (c->state != CONN_CLOSED && x->req.method == METHOD_HEAD && x->head_sent) {
 		reply_done(c);
 	} else if (c->state != CONN_CLOSED) {

@@ -228,6 +228,7 @@ static void run_piece(struct exchange *x, enum job job)
 	} else {
 		ok = x->consume->chunk(x->stream_arg, buf_slice(&x->chunk), x->chunk_last,
 				       &x->piece, &err);
+		x->res.ends_early &= !x->chunk_last; /* then nothing is left unread */
 		end = x->chunk_last || x->res.ends_early;
 		buf_free(&x->chunk);
 	}

@@ -3,6 +3,8 @@
 usage: new_version_test.py NewVersion|Limits|Transfers|OldServer
 """
 
+import contextlib
+import http.client
 import json
 import os
 import subprocess
@@ -168,6 +170,15 @@ class Breaking(Uploading):
 
 
 class Transfers(Breaking):
+    def test_a_refused_upload_closes_its_connection_only_if_it_says_so(self):
+        self.serve()
+        headers = {"Authorization": f"Bearer {self.p.key}", "Content-Type": "multipart/form-data; boundary=b"}
+        for body in b"--b\r\nno header\r\n\r\n", b"--b\r\n":  # refused before its end, and at its end
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.p.port)) as connection:
+                for _ in range(2):  # it connects again only after "Connection: close"
+                    connection.request("POST", "/v1/add", iter([body]), headers)
+                    self.assertEqual(servers.Reply(connection.getresponse()).status, 400)
+
     def test_a_reset_during_the_body_is_retried(self):
         self.serve()
         pin = self.add(self.write("f", os.urandom(5 * MIB)), **self.through(self.breaking_after("up", 3 * MIB)))
