@@ -29,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			assert(*listing.page.at[i].name != '.' &&
 			       !strstr(listing.page.at[i].name, "/."));
 			if (archive_file_parse(listing.page.at[i], &file))
-				assert(object_name_is_valid(file.name));
+				assert(file.is_stray || object_name_is_valid(file.name));
 		}
 	if (manifest_decode(input, mem, &manifest, &err))
 		assert(manifest_decode(manifest_encode(&manifest, mem), mem, &manifest, &err));

@@ -34,7 +34,7 @@ bool archive_file_in(bool is_index, struct object_entry entry, struct archive_fi
 	char text[CID_TEXT_MAX];
 	struct slice folder;
 
-	if (!slash || !object_name_is_valid(slash + 1))
+	if (!slash || strchr(slash + 1, '/'))
 		return false;
 	folder = SLICE_OF(entry.name, (size_t)(slash - entry.name));
 	*out = (struct archive_file){ .name = slash + 1,

@@ -119,9 +119,22 @@ bool object_name_is_valid(const char *name)
 	return is_valid_path(name) && !strchr(name, '/');
 }
 
+/* A file may have any name, as a conflict copy has, so that it is reported and deleted with its folder. */
+static bool is_listed(struct object_entry entry, struct arena *mem)
+{
+	const char *slash = strrchr(entry.name, '/'), *file = slash ? slash + 1 : entry.name;
+
+	if (is_valid_path(entry.name))
+		return true;
+	if (entry.is_folder || *file == '.' || !*file)
+		return false;
+	return !slash ||
+	       is_valid_path(arena_printf(mem, "%.*s", (int)(slash - entry.name), entry.name));
+}
+
 void object_page_add(struct object_page *page, struct object_entry entry, struct arena *mem)
 {
-	if (!is_valid_path(entry.name))
+	if (!is_listed(entry, mem))
 		return;
 	page->at = arena_grow(mem, page->at, page->n, &page->cap, sizeof(*page->at));
 	page->at[page->n++] = entry;

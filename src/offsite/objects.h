@@ -70,7 +70,7 @@ struct object_page { /* zeroed at first */
 	size_t n, cap;
 };
 
-/* Adds an entry, unless Pinfold cannot have written its name.  Pure. */
+/* Adds an entry, unless it is hidden, or Pinfold cannot have written the name of its folder.  Pure. */
 void object_page_add(struct object_page *page, struct object_entry entry, struct arena *mem);
 
 #define OBJECTS_DEPTH_MAX 3 /* segments of a path in a directory's flat listing */

@@ -169,10 +169,12 @@ static bool list_entry(struct object_cursor *cursor, struct arena *mem, struct o
 		return false;
 	if (!entry)
 		leave_folder(cursor);
-	if (!entry || !object_name_is_valid(entry->d_name))
+	if (!entry || *entry->d_name == '.')
 		return true;
 	if (fstatat(dirfd(dir), entry->d_name, &st, 0) != 0)
 		return false;
+	if (S_ISDIR(st.st_mode) && !object_name_is_valid(entry->d_name))
+		return true;
 	if (cursor->is_flat && S_ISDIR(st.st_mode))
 		return cursor->depth == OBJECTS_DEPTH_MAX ||
 		       enter_folder(cursor, dirfd(dir), entry->d_name);

@@ -6,8 +6,10 @@
 static bool send_for_key(struct objects *o, const char *key, struct s3_call call, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const char *slash = strrchr(key, '/'), *file = slash ? slash + 1 : key;
 
-	call.path = arena_printf(mem, "%s/%s%s", o->address.bucket_path, o->address.prefix, key);
+	call.path = arena_printf(mem, "%s/%s%.*s%s", o->address.bucket_path, o->address.prefix,
+				 (int)(file - key), key, percent_encode(slice_str(file), mem));
 	return s3_send(o, &call, err);
 }
 
@@ -90,7 +92,7 @@ static bool list_objects(struct objects *o, const char *folder, struct object_cu
 		return err_set(err, ERR_UNAVAILABLE, "the bucket repeats a page of a listing");
 	for (size_t i = 0; i < listing.page.n; i++)
 		if (cursor->is_flat ? !listing.page.at[i].is_folder
-				    : object_name_is_valid(listing.page.at[i].name))
+				    : !strchr(listing.page.at[i].name, '/'))
 			object_page_add(page, listing.page.at[i], mem);
 	cursor->token.len = 0;
 	buf_add_str(&cursor->token, listing.token);

@@ -20,7 +20,7 @@ struct listed_cid {
 struct task {
 	struct cid cid;
 	struct object_page content, index;
-	bool is_expected;
+	enum expectation expected;
 };
 
 struct verification {
@@ -47,7 +47,7 @@ static bool have_all_ended(const struct index_entries *index)
 }
 
 struct verified verify_judge(const struct archive_survey *content,
-			     const struct index_entries *index, bool is_expected)
+			     const struct index_entries *index, enum expectation expected)
 {
 	const bool has_files = content->good.n > 0;
 	struct verified out = { .verdict = VERDICT_DAMAGED,
@@ -57,13 +57,13 @@ struct verified verify_judge(const struct archive_survey *content,
 
 	if (!out.problem && index->n_malformed > 0)
 		out.problem = "an entry of the index is malformed";
-	else if (index->n == 0 && !is_expected)
+	else if (index->n == 0 && expected != EXPECT_LIVE)
 		out.verdict = has_files ? VERDICT_UNFINISHED : VERDICT_ABSENT;
 	else if (!out.problem && index->n == 0)
 		out.problem = "its entry in the index is missing";
 	else if (!out.problem)
 		out.verdict = VERDICT_INTACT;
-	else if (!is_expected && have_all_ended(index))
+	else if (expected == EXPECT_NOTHING && have_all_ended(index))
 		out.verdict = VERDICT_REMOVED;
 	return out;
 }
@@ -82,14 +82,14 @@ static bool read_task(const struct verify_options *o, const struct task *task, s
 		    !archive_survey_listed(o->archive, &task->cid, task->content, !o->is_quick, mem,
 					   &content, err))
 			return false;
-		*out = verify_judge(&content, &index, task->is_expected);
+		*out = verify_judge(&content, &index, task->expected);
 		if (out->verdict == VERDICT_INTACT)
 			return true;
 	}
 	if (!archive_read_entries(o->archive, &task->cid, mem, &index, err) ||
 	    !archive_survey(o->archive, &task->cid, !o->is_quick, mem, &content, err))
 		return false;
-	*out = verify_judge(&content, &index, task->is_expected);
+	*out = verify_judge(&content, &index, task->expected);
 	return true;
 }
 
@@ -137,14 +137,15 @@ static bool run_batch(struct verification *v, struct err *err)
 
 /* ---- the backup ---- */
 
-static bool is_live_and_written(const struct documents *backup, const struct cid *cid,
-				const struct offsite_record *record, bool *out, struct err *err)
+static bool read_expectation(const struct documents *backup, const struct cid *cid,
+			     const struct offsite_record *record, enum expectation *out,
+			     struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct request *requests;
 	struct cid_view view;
 
-	*out = false;
+	*out = record->files == FILES_WHOLE ? EXPECT_UNKNOWN : EXPECT_NOTHING;
 	if (record->files < FILES_WHOLE)
 		return true;
 	if (!store_view(backup->store, cid_slice(cid), mem, &view, err))
@@ -153,8 +154,10 @@ static bool is_live_and_written(const struct documents *backup, const struct cid
 		const struct offsite_pin *pin =
 			offsite_record_pin(record, &requests[i].create->request_id);
 
-		if (pin && (pin->state == OFFSITE_WRITTEN || pin->state == OFFSITE_DAMAGED))
-			*out |= offsite_request_is_open(&requests[i], &view);
+		if (!pin || !offsite_request_is_open(&requests[i], &view))
+			continue;
+		if (pin->state == OFFSITE_WRITTEN || pin->state == OFFSITE_DAMAGED)
+			*out = EXPECT_LIVE;
 	}
 	return true;
 }
@@ -200,9 +203,8 @@ static bool queue_task(struct verification *v, struct task task, struct err *err
 	listed->is_queued = true;
 	task.index = entry_files(listed->entries, v->batch_mem);
 	object_page_sort(&task.content);
-	if (o->backup &&
-	    (!offsite_record_read(o->backup, &task.cid, mem, &record, err) ||
-	     !is_live_and_written(o->backup, &task.cid, &record, &task.is_expected, err)))
+	if (o->backup && (!offsite_record_read(o->backup, &task.cid, mem, &record, err) ||
+			  !read_expectation(o->backup, &task.cid, &record, &task.expected, err)))
 		return false;
 	if (o->is_quick && matches_record(&task, &record))
 		o->report(o->ctx, &(struct verified){ .cid = task.cid,
@@ -310,9 +312,8 @@ static bool queue_if_missing(void *verification, struct doc_name name, const jso
 		return false;
 	if (map_get(&v->cids, cid_slice(&task.cid)))
 		return true;
-	return is_live_and_written(v->options->backup, &task.cid, &record, &task.is_expected,
-				   err) &&
-	       (!task.is_expected || queue_task(v, task, err));
+	return read_expectation(v->options->backup, &task.cid, &record, &task.expected, err) &&
+	       (task.expected != EXPECT_LIVE || queue_task(v, task, err));
 }
 
 static bool queue_missing(struct verification *v, struct err *err)

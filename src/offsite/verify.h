@@ -16,8 +16,8 @@ enum verdict {
 	VERDICT_INTACT,
 	VERDICT_UNFINISHED, /* entries are written last, so files without one belong to a write that has not ended */
 	VERDICT_DAMAGED,
-	VERDICT_REMOVED, /* damaged, but all its pins have ended */
-	VERDICT_ABSENT,  /* deleted since the listing; it is not reported */
+	VERDICT_REMOVED, /* damaged, but all its pins have ended, and the backup knows of the damage */
+	VERDICT_ABSENT, /* deleted since the listing; it is not reported */
 };
 
 struct verified {
@@ -43,6 +43,13 @@ struct verify_options {
 /* False if a request has failed, and not for damage. */
 bool archive_verify(const struct verify_options *options, struct err *err) MUST_CHECK;
 
-/* The verdict on a CID's files.  `is_expected`: the backup has it as live and written.  Pure. */
+/* What the backup says about a CID. */
+enum expectation {
+	EXPECT_UNKNOWN, /* there is no backup, or it has the files as whole but no live pin */
+	EXPECT_LIVE,    /* it is live and written */
+	EXPECT_NOTHING, /* it has no live pin, and its files were not whole */
+};
+
+/* The verdict on a CID's files.  Pure. */
 struct verified verify_judge(const struct archive_survey *content,
-			     const struct index_entries *index, bool is_expected);
+			     const struct index_entries *index, enum expectation expected);

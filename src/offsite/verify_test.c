@@ -64,9 +64,13 @@ static void the_files_the_entries_and_the_backup_give_the_verdict(void **state U
 		const struct index_entries index = { .at = &entry,
 						     .n = cases[i].entry <= ENDED,
 						     .n_malformed = cases[i].entry == MALFORMED };
-		const struct verified expected = verify_judge(&content, &index, true);
+		const struct verified expected = verify_judge(&content, &index, EXPECT_LIVE);
 
-		assert_int_equal(verify_judge(&content, &index, false).verdict, cases[i].alone);
+		assert_int_equal(verify_judge(&content, &index, EXPECT_NOTHING).verdict,
+				 cases[i].alone);
+		assert_int_equal(verify_judge(&content, &index, EXPECT_UNKNOWN).verdict,
+				 cases[i].alone == VERDICT_REMOVED ? VERDICT_DAMAGED
+								   : cases[i].alone);
 		assert_int_equal(expected.verdict, cases[i].expected);
 		assert_int_equal(expected.problem != NULL, expected.verdict == VERDICT_DAMAGED);
 	}

@@ -102,7 +102,7 @@ class Bucket(http.server.ThreadingHTTPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def keys(self):
-        return sorted(self.s3.rclone("lsf", "-R", "--files-only", self.remote).decode().split())
+        return sorted(self.s3.rclone("lsf", "-R", "--files-only", self.remote).decode().splitlines())
 
     def read(self, key):
         return self.s3.rclone("cat", f"{self.remote}/{key}")
@@ -170,6 +170,16 @@ class OffsiteStory(servers.Story):
     def flip(self, key):
         data = self.place.read(key)
         self.place.write(key, data[:-1] + bytes([data[-1] ^ 1]))
+
+    def remove_conflict_copy(self):
+        p, pin = self.serve(), self.add()
+        self.sync()
+        part = self.files(pin, ".car")[0]
+        self.place.write(part.replace(".car", " (Zoë's copy #2, 100% & more).car"), self.place.read(part))
+        self.assertIn("Zoë's copy", self.offline("offsite", "check").stdout)
+        p.unpin(pin["id"])
+        p.cli("offsite", "rm", pin["cid"])
+        self.assertEqual(self.files(pin), [])
 
     def collect(self, pin):
         until(lambda: self.node.pinned(pin["cid"]) is None, "it is unpinned")

@@ -340,6 +340,9 @@ class Rclone(Basics, FireDrill):
         sync_despite_kills()
         self.assertEqual((self.files(pin), len(seen)), ([], 13))
 
+    def test_a_removal_deletes_conflict_copies_of_any_name(self):
+        self.remove_conflict_copy()
+
     def test_an_outage_a_full_bucket_and_a_wrong_key_are_named_and_pass(self):
         self.configure(secret_key="wrong")
         p = self.serve()

@@ -83,6 +83,20 @@ class Comparison(WithSnapshots):
         self.assertIn("1 CID intact, 0 damaged", checked.stdout)
         self.assertIn(".conflict-1.json", checked.stdout)
 
+    def test_a_removal_deletes_conflict_copies_of_any_name(self):
+        self.remove_conflict_copy()
+
+    def test_damage_to_removed_content_fails_a_check_until_the_server_knows_it(self):
+        p, pin = self.serve(), self.add()
+        self.sync()
+        p.unpin(pin["id"])
+        self.sync()
+        self.place.delete(self.files(pin, ".car")[0])
+        self.assertEqual([row["cid"] for row in self.check(code=1)["damaged"]], [pin["cid"]])
+        self.sync(pin["cid"])
+        self.assertEqual([row["cid"] for row in self.check()["damaged_removed"]], [pin["cid"]])
+        self.assertIn("offsite rm", self.offline("offsite", "check", *ON_CLUSTER, code=1).stdout)
+
     def test_a_check_misses_what_the_backup_has_as_written(self):
         p = self.serve()
         gone, removed, _ = self.add(), self.add(), self.add()
@@ -222,6 +236,22 @@ class Writers(OffsiteStory):
         self.assertTrue(is_reading())
         clock.sleep(160, 10)
         self.assertFalse(is_reading())
+
+    def test_a_disk_image_that_nobody_has_marked_as_restored_only_reads(self):
+        production, pin = self.serve(), self.add()
+        self.sync()
+        production.stop()
+        image = servers.Pinfold(self.home / "image", [self.fake().url], config=str(self.config), owner_keep_removed="0s")
+        self.addCleanup(image.kill)
+        shutil.copytree(production.dir, image.dir)
+        production.start()
+        for _ in range(3):
+            self.sync()
+        before = self.contents()
+        image.start().unpin(pin["id"])
+        until(lambda: "offsite_other_writer" in attention(image), "the image has seen the mark")
+        self.assertEqual(self.contents(), before)
+        self.assertNotIn("other_writer", self.sync())
 
     def test_a_rolled_back_copy_is_compared_without_a_command(self):
         p = self.serve()

@@ -56,8 +56,11 @@ static void take_result(void *check, const struct verified *found)
 	progress_show(&c->progress, c->n_whole, count_of(c, "damaged"), -1);
 }
 
-static void take_stray(void *check, const char *key)
+static void take_stray(void *check, const char *raw_key)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const char *key = text_cleaned(raw_key, mem);
+
 	add_finding(check, "stray_files", json_string(key), key,
 		    "is ignored, because Pinfold reads no file of that name");
 }
@@ -123,7 +126,8 @@ static void print_totals(const struct check *c, struct arena *mem)
 	       counted(c->n_whole, "CID").text, count_of(c, "damaged"),
 	       count_of(c, "unfinished_cids"));
 	if (count_of(c, "damaged") > 0)
-		puts("To write them again, run `pinfold offsite sync CID...`.");
+		puts("To write them again, run `pinfold offsite sync CID...`. If a CID has no pin "
+		     "any more, `pinfold offsite rm CID` deletes the rest of it.");
 	if (count_of(c, "damaged_removed") > 0)
 		printf("Removed content that is damaged: %s. `pinfold pin restore` may fail for "
 		       "it.\n",

@@ -1,9 +1,22 @@
 #include "role/offsite/mark.h"
 
+#define UNRECORDED_MAX 2 /* renewals that a crash may have kept from the store */
+
+/* A disk image has the epoch of its original, but does not know the later serials. */
+static bool is_ahead(const struct mark_watch *watch, const struct mark_view *v)
+{
+	if (!v->is_alone || v->known_serial == 0)
+		return false;
+	return v->found.serial >
+	       (watch->own_serial > 0 ? watch->own_serial : v->known_serial + UNRECORDED_MAX);
+}
+
 /* A missing mark says nothing to a server that has seen another writer, which will put it back. */
 static bool is_foreign(const struct mark_watch *watch, const struct mark_view *v)
 {
-	return v->found.serial == 0 ? watch->is_yielding : v->found.epoch != v->epoch;
+	if (v->found.serial == 0)
+		return watch->is_yielding;
+	return v->found.epoch != v->epoch || is_ahead(watch, v);
 }
 
 static bool is_renewal_due(const struct mark_view *v, int64_t still_us)
@@ -13,7 +26,7 @@ static bool is_renewal_due(const struct mark_view *v, int64_t still_us)
 	return v->has_news || still_us >= MARK_RENEW_US;
 }
 
-struct mark_step mark_decide(struct mark_watch *watch, const struct mark_view *v)
+static struct mark_step decide(struct mark_watch *watch, const struct mark_view *v)
 {
 	const bool is_new = !watch->has_seen || watch->epoch != v->found.epoch ||
 			    watch->serial != v->found.serial;
@@ -39,11 +52,25 @@ struct mark_step mark_decide(struct mark_watch *watch, const struct mark_view *v
 	return step;
 }
 
+/* A write that seems to fail may still arrive, so its serial counts from here on. */
+struct mark_step mark_decide(struct mark_watch *watch, const struct mark_view *v)
+{
+	const struct mark_step step = decide(watch, v);
+
+	if (step.action == MARK_WRITE && !watch->is_yielding)
+		watch->own_serial = step.serial;
+	else if (step.action == MARK_KEEP)
+		watch->own_serial = v->found.serial;
+	return step;
+}
+
 void mark_note_written(struct mark_watch *watch, const struct writer_mark *mark, int64_t now_us)
 {
-	*watch = (struct mark_watch){
-		.has_seen = true, .epoch = mark->epoch, .serial = mark->serial, .changed_us = now_us
-	};
+	*watch = (struct mark_watch){ .has_seen = true,
+				      .epoch = mark->epoch,
+				      .serial = mark->serial,
+				      .own_serial = mark->serial,
+				      .changed_us = now_us };
 }
 
 void mark_note_failure(struct mark_watch *watch, int64_t now_us)

@@ -19,6 +19,8 @@ struct mark_watch { /* of one process; zeroed at first */
 	bool has_moved; /* since the first look, so another installation's mark is not merely left over */
 	uint64_t epoch,
 		serial; /* of the mark as last seen or written; a missing one has the serial 0 */
+	uint64_t
+		own_serial; /* the highest that this installation can have written; 0 before the first look */
 	int64_t changed_us;
 };
 
@@ -28,6 +30,7 @@ struct mark_view {
 	uint64_t known_serial;    /* the highest that it is known to have written */
 	int64_t now_us;           /* mono */
 	bool has_lease, takes_over, has_news;
+	bool is_alone; /* no other server of this installation is active */
 };
 
 enum mark_action { MARK_KEEP, MARK_WRITE, MARK_YIELD };

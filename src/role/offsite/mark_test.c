@@ -72,6 +72,28 @@ static void an_older_mark_is_doubted_once_even_if_it_cannot_be_renewed(void **st
 	assert_false(mark_decide(&watch, &view).doubts_files);
 }
 
+static void a_disk_image_yields_but_a_server_that_has_crashed_does_not(void **state UNUSED)
+{
+	struct server original = { .view = { .has_lease = true, .is_alone = true } }, image,
+		      crashed;
+	struct writer_mark mark = { 0 };
+
+	look(&original, &mark, 0);
+	image = (struct server){ .view = original.view };
+	for (int64_t minute = 3; minute <= 9; minute += 3) {
+		crashed = (struct server){ .view = original.view };
+		assert_int_equal(look(&original, &mark, minute).action, MARK_WRITE);
+	}
+	assert_int_equal(look(&image, &mark, 9).action, MARK_YIELD);
+	assert_int_equal(look(&crashed, &mark, 9).action, MARK_KEEP);
+	/* Of two that have started from the same serial, the first to renew the mark keeps it. */
+	assert_int_equal(look(&crashed, &mark, 12).action, MARK_WRITE);
+	assert_int_equal(look(&original, &mark, 12).action, MARK_YIELD);
+	assert_int_equal(look(&image, &mark, 12).action, MARK_YIELD);
+	assert_true(look(&image, &mark, 22).doubts_files);
+	assert_int_equal(look(&crashed, &mark, 22).action, MARK_YIELD);
+}
+
 /* The holder of the lease may be of a release that knows no mark. */
 static void a_rehearsal_never_takes_over_while_any_server_of_production_runs(void **state UNUSED)
 {
@@ -101,6 +123,7 @@ int main(void)
 		cmocka_unit_test(a_restored_server_waits_ten_minutes_or_for_a_command),
 		cmocka_unit_test(an_outage_of_the_bucket_is_no_standstill),
 		cmocka_unit_test(an_older_mark_is_doubted_once_even_if_it_cannot_be_renewed),
+		cmocka_unit_test(a_disk_image_yields_but_a_server_that_has_crashed_does_not),
 		cmocka_unit_test(a_rehearsal_never_takes_over_while_any_server_of_production_runs),
 	};
 

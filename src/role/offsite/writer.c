@@ -23,6 +23,7 @@ static bool read_view(struct keeper *k, enum mark_need need, struct arena *mem,
 
 	*out = (struct mark_view){ .now_us = keeper_mono_us(k),
 				   .has_lease = !k->is_idle,
+				   .is_alone = !k->options.is_shared,
 				   .takes_over = need == MARK_TO_TAKE };
 	if (!recovery_read(&k->options.docs, mem, &holds, err))
 		return false;
