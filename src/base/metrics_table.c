@@ -106,7 +106,8 @@ const struct metric_def metric_defs[METRICS] = {
 				 "wrong.",
 				 METRIC_GAUGE, .micro = true, .across = ACROSS_NONE },
 	[METRIC_PIN_COUNT_STALE] = { "cluster_pin_count_stale",
-				     "1 from a start or a change of shards until a sweep has "
+				     "1 from a start, a change of shards or an import until a "
+				     "sweep has "
 				     "counted this server's gauges of copies. Drift is not judged "
 				     "meanwhile.",
 				     METRIC_GAUGE, .across = ACROSS_NONE },

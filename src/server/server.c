@@ -318,6 +318,11 @@ static bool order_sweep(void *ctx, enum sweep_order order, struct err *err)
 	return true;
 }
 
+static bool note_import(void *ctx, struct err *err)
+{
+	return reconciler_note_import(((struct server *)ctx)->reconciler, err);
+}
+
 static bool tell_shortage(void *ctx, const struct cid_view *view, const struct ulid *id,
 			  struct arena *mem, struct shortage *out, struct err *err)
 {
@@ -474,6 +479,7 @@ static void make_api(struct server *s)
 			    .refresh_gauges = refresh_gauges,
 			    .shortage = tell_shortage,
 			    .sweep = order_sweep,
+			    .note_import = note_import,
 			    .members = membership_view,
 			    .system = system_view_read }
 	};

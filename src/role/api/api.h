@@ -65,6 +65,8 @@ struct api_orders { /* of operators, to roles in this process; any thread, short
 	bool (*held_back_complete)(void *ctx);
 	/* Orders a sweep without rebalancing.  NULL: likewise. */
 	bool (*sweep)(void *ctx, enum sweep_order order, struct err *err);
+	/* reconciler_note_import().  May be NULL. */
+	bool (*note_import)(void *ctx, struct err *err);
 	/* Copies that no peer qualifies for, and up to `max` of their CIDs.  NULL: likewise. */
 	struct unplaced_seen (*unplaced)(void *ctx, size_t max, struct arena *mem);
 	/* Updates the cluster_pin_* gauges.  NULL: likewise. */

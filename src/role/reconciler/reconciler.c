@@ -21,6 +21,7 @@
 #include "store/upgrade_state.h"
 
 #define PUT_OFF_LOOK_US (10 * US_PER_MS)
+#define IMPORT_STILL_US (5 * US_PER_S)
 #define PART            100 /* CIDs of a step that are looked at together */
 
 struct reconciler {
@@ -58,6 +59,8 @@ struct reconciler {
 	int64_t began_at;             /* mono; when this process began or resumed the sweep */
 	double began_share;           /* that was done by then */
 	bool sees_all, has_seen_all;  /* every CID, with no server of the previous release left */
+	uint64_t imports_seen;
+	int64_t recount_at; /* mono; 0: no import waits for one */
 	/* idempotency keys, after a sweep */
 	bool sweeping_keys;
 	struct arena *keys_mem[2]; /* the row that ends one page is kept for the next */
@@ -69,6 +72,7 @@ struct reconciler {
 	struct totals_walk *totals;
 	struct totals_keeper *keeper; /* of totals that are in doubt */
 	/* shared with other threads */
+	_Atomic uint64_t imports; /* noted, unless the store is shared */
 	pthread_mutex_t lock;
 	struct reconciler_state state; /* without what is counted */
 };
@@ -207,6 +211,24 @@ bool reconciler_resume(struct reconciler *r, struct err *err)
 	return recovery_prepare_end(&docs, false, err) && order_sweep(r, false, true, err);
 }
 
+bool reconciler_note_import(struct reconciler *r, struct err *err)
+{
+	r->imports++;
+	return !is_shared(r) || shared_orders_note_import(r->options.replan.store, err);
+}
+
+/* At the first look, a whole sweep is to come anyway. */
+static void see_imports(struct reconciler *r, bool first)
+{
+	const uint64_t imports = is_shared(r) ? r->shared.imports : r->imports;
+
+	if (imports != r->imports_seen && !first) {
+		sweep_count_doubt(r->count);
+		r->recount_at = clock_mono_us(r->options.replan.clock) + IMPORT_STILL_US;
+	}
+	r->imports_seen = imports;
+}
+
 /* ---- reports ------------------------------------------------------------------ */
 
 bool reconciler_lane_step(struct reconciler *r, unsigned lane, int64_t *due_us, struct err *err)
@@ -332,6 +354,7 @@ static bool look_at_peers(struct reconciler *r, struct err *err)
 	    (is_shared(r) && !shared_orders_poll(&r->shared, err)))
 		return false;
 	r->peers_at = clock_mono_us(o->clock) + r->options.peers_us;
+	see_imports(r, first);
 	if (peers.returns != r->returns)
 		replacer_start(r->replacer, clock_mono_us(o->clock));
 	r->returns = peers.returns;
@@ -709,9 +732,13 @@ static bool step_sweep(struct reconciler *r, struct err *err)
 
 static bool sweep_begins(const struct reconciler *r)
 {
-	return (is_shared(r) ? r->shared.waiting : sweep_orders_waiting(r->orders)) ||
-	       (!r->sweeping &&
-		(r->sweep_again || clock_mono_us(r->options.replan.clock) >= r->sweep_at));
+	const int64_t now_us = clock_mono_us(r->options.replan.clock);
+
+	if (is_shared(r) ? r->shared.waiting : sweep_orders_waiting(r->orders))
+		return true;
+	if (r->sweeping)
+		return false;
+	return r->sweep_again || now_us >= (r->recount_at != 0 ? r->recount_at : r->sweep_at);
 }
 
 /* From the first CID on, wherever another one was. */
@@ -742,6 +769,7 @@ static bool start_sweep(struct reconciler *r, struct err *err)
 	if (!ordered && r->sweep_again && totals.is_current)
 		buf_add_slice(&r->stop, buf_slice(&r->again_to));
 	r->sweep_again = false;
+	r->recount_at = 0;
 	sweep_count_begin(r->count, r->stop.len == 0);
 	r->sees_all = store_upgrade_finished(r->options.replan.store);
 	rewind_position(r);
@@ -834,7 +862,7 @@ bool reconciler_step(struct reconciler *r, int64_t *due_us, struct err *err)
 		*due_us = sweep_due(r);
 	else if (sweep_begins(r)) /* it could not yet */
 		*due_us = clock_mono_us(clock) + PUT_OFF_LOOK_US;
-	else if (r->sweep_at < *due_us)
+	else if (r->recount_at == 0 && r->sweep_at < *due_us)
 		*due_us = r->sweep_at;
 	if (keeper_at < *due_us)
 		*due_us = keeper_at;

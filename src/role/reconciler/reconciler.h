@@ -100,6 +100,10 @@ bool reconciler_order_sweep(struct reconciler *r, bool rebalance, bool force,
 /* The same as a force, but the entries of lost+found that were listed in restore mode stay. */
 bool reconciler_resume(struct reconciler *r, struct err *err) MUST_CHECK;
 
+/* From any thread, before and after each batch of an import.  Every server takes its counts of copies for stale, and
+ * sweeps when the import has been still for some seconds. */
+bool reconciler_note_import(struct reconciler *r, struct err *err) MUST_CHECK;
+
 struct rebalance_preview {
 	uint64_t cids;  /* looked at */
 	uint64_t moves; /* copies that would be placed elsewhere */

@@ -9,7 +9,7 @@
 enum { GIVEN, SWEEP, REBALANCE, FORCE, NUMBERS };
 
 struct orders {
-	uint64_t at[NUMBERS];
+	uint64_t at[NUMBERS], imports;
 	const void *row; /* as it was read */
 };
 
@@ -23,6 +23,7 @@ static bool read_orders(struct store *store, struct orders *out, struct arena *m
 	if (!store_row(store, TABLE_JOB_CURSOR, &orders_key, mem, &out->row, err))
 		return false;
 	row = out->row;
+	out->imports = row ? row->epoch : 0;
 	if (row && row->position.len == sizeof(out->at))
 		memcpy(out->at, row->position.ptr, sizeof(out->at));
 	for (size_t i = 0; i < NUMBERS; i++)
@@ -39,6 +40,7 @@ static bool swap_orders(struct store *store, const struct orders *orders, bool *
 	for (size_t i = 0; i < NUMBERS; i++)
 		stored[i] = htobe64(orders->at[i]);
 	row.position = SLICE_OF(stored, sizeof(stored));
+	row.epoch = orders->imports;
 	return store_swap_row(store, TABLE_JOB_CURSOR, orders->row, &row, done, err);
 }
 
@@ -73,6 +75,23 @@ bool shared_orders_give(struct store *store, bool rebalance, bool force, struct 
 	return store_sync(store, store_mark(store), err);
 }
 
+bool shared_orders_note_import(struct store *store, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	bool done = false;
+
+	for (int i = 0; i < ATTEMPTS && !done; i++) {
+		struct orders orders;
+
+		if (!read_orders(store, &orders, mem, err))
+			return false;
+		orders.imports++;
+		if (!swap_orders(store, &orders, &done, err))
+			return false;
+	}
+	return done || contended(err);
+}
+
 bool shared_orders_poll(struct shared_orders *o, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -80,6 +99,7 @@ bool shared_orders_poll(struct shared_orders *o, struct err *err)
 
 	if (!read_orders(o->store, &orders, mem, err))
 		return false;
+	o->imports = orders.imports;
 	o->waiting = (orders.at[SWEEP] & o->shards) && !(o->covers && o->begun == orders.at[GIVEN]);
 	return true;
 }

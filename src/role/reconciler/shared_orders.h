@@ -4,7 +4,8 @@
  * It has the role of sweep_orders.h.  The job_cursor row "orders" holds four numbers of 8 bytes,
  * big-endian: how many orders were given, and the sets of shards that still need a sweep, a
  * rebalance, and a sweep without the guard.  Each server polls it, and clears its shards when a sweep
- * that began after the latest order has ended.  So an order survives the death of any server.
+ * that began after the latest order has ended.  So an order survives the death of any server.  The row's epoch
+ * counts the notes of imports.
  *
  * The row "NN/sweep" holds the position of a running sweep while that is in shard NN.
  */
@@ -18,6 +19,7 @@ struct shared_orders { /* of the thread that sweeps; zero except for `store` at 
 	uint64_t begun;   /* the number of orders when the running or last sweep began */
 	bool covers;      /* that sweep began at the first of the shards */
 	bool waiting;     /* an order for these shards has not begun */
+	uint64_t imports; /* the number of notes at the last poll */
 	uint64_t cursors; /* shards that have a position row */
 };
 
@@ -25,11 +27,14 @@ struct shared_orders { /* of the thread that sweeps; zero except for `store` at 
 bool shared_orders_give(struct store *store, bool rebalance, bool force,
 			struct err *err) MUST_CHECK;
 
+/* Tells all servers that an import writes copies.  Any thread. */
+bool shared_orders_note_import(struct store *store, struct err *err) MUST_CHECK;
+
 /* Takes over `shards`.  *at is the position of an unfinished sweep of them, or NULL. */
 bool shared_orders_resume(struct shared_orders *o, uint64_t shards, const struct slice **at,
 			  struct arena *mem, struct err *err) MUST_CHECK;
 
-/* Updates `waiting`. */
+/* Updates `waiting` and `imports`. */
 bool shared_orders_poll(struct shared_orders *o, struct err *err) MUST_CHECK;
 
 /* A sweep begins.  *kind and *ordered say what was ordered for these shards. */

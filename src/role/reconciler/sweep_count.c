@@ -152,6 +152,14 @@ static bool write_row(struct sweep_count *count, const struct sweep_totals *tota
 	       store_swap_row(count->store, TABLE_JOB_CURSOR, old, &row, &done, err);
 }
 
+void sweep_count_doubt(struct sweep_count *count)
+{
+	sweep_count_begin(count, false);
+	pthread_mutex_lock(&count->lock);
+	count->totals.is_current = false;
+	pthread_mutex_unlock(&count->lock);
+}
+
 bool sweep_count_resume(struct sweep_count *count, uint64_t shards, struct arena *mem,
 			struct err *err)
 {
@@ -160,10 +168,7 @@ bool sweep_count_resume(struct sweep_count *count, uint64_t shards, struct arena
 	const void *found;
 
 	count->shards = shards;
-	sweep_count_begin(count, false);
-	pthread_mutex_lock(&count->lock);
-	count->totals.is_current = false;
-	pthread_mutex_unlock(&count->lock);
+	sweep_count_doubt(count);
 	if (!store_row(count->store, TABLE_JOB_CURSOR, &kept, mem, &found, err))
 		return false;
 	row = found;

@@ -62,6 +62,9 @@ void sweep_count_note(struct sweep_count *count, struct slice cid, const struct 
 bool sweep_count_resume(struct sweep_count *count, uint64_t shards, struct arena *mem,
 			struct err *err) MUST_CHECK;
 
+/* Copies were written that nobody has noted.  The totals are stale until a sweep that begins later has ended. */
+void sweep_count_doubt(struct sweep_count *count);
+
 /* Keeps what is known if that is due; if it cannot be, that is logged, and tried again. */
 void sweep_count_keep(struct sweep_count *count, struct arena *mem);
 

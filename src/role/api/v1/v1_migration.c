@@ -154,6 +154,30 @@ static bool read_gateway_defaults(struct call *c, struct migrate_item *items, si
 	return true;
 }
 
+static bool note_import(struct call *c, struct err *err)
+{
+	const struct api_orders *orders = &c->api->options.orders;
+
+	return !orders->note_import || orders->note_import(orders->ctx, err);
+}
+
+/* The second note also follows a failure, which may have written some. */
+static bool write_items(struct call *c, struct migrate_item *items, size_t n, struct err *err)
+{
+	bool has_work = false;
+
+	for (size_t i = 0; i < n; i++)
+		has_work |= migrate_needs_write(&items[i]);
+	if (!has_work)
+		return store_sync(c->api->options.store, store_mark(c->api->options.store), err);
+	if (!read_gateway_defaults(c, items, n, err) || !note_import(c, err))
+		return false;
+	if (migrate_write(c->api->options.store, items, n, c->mem, err))
+		return record_imports(c, items, n, err) && note_import(c, err);
+	(void)note_import(c, &(struct err){ 0 });
+	return false;
+}
+
 bool v1_migration_pins(struct call *c, struct err *err)
 {
 	static const struct json_field fields[] = {
@@ -184,11 +208,9 @@ bool v1_migration_pins(struct call *c, struct err *err)
 	if (problem)
 		return reply_error(c, API_CONFLICT, problem);
 	c->target = arena_printf(c->mem, "%s %zu pins", body.write ? "import" : "compare", n);
-	if (body.write && !read_gateway_defaults(c, items, n, err))
+	if (body.write && !write_items(c, items, n, err))
 		return false;
-	if ((body.write &&
-	     (!migrate_write(store, items, n, c->mem, err) || !record_imports(c, items, n, err))) ||
-	    (body.complete && !shards_set_incomplete(store, false, err)))
+	if (body.complete && !shards_set_incomplete(store, false, err))
 		return false;
 	return reply_items(c, items, n);
 }
