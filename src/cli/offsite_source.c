@@ -14,8 +14,6 @@
 #include "server/transfer_threads.h"
 #include "service/documents.h"
 
-#define STORE_ID_LEN 26
-
 static bool has_content(struct archive a, struct arena *mem, bool *has, struct err *err)
 {
 	struct object_cursor cursor = { 0 };
@@ -55,8 +53,7 @@ static bool choose_store(struct archive *a, const char *wanted, struct arena *me
 		bool has;
 
 		a->store_id = all.at[i].name;
-		if (strlen(a->store_id) != STORE_ID_LEN ||
-		    strspn(a->store_id, "0123456789abcdef") != STORE_ID_LEN)
+		if (!archive_is_folder_name(a->store_id))
 			continue;
 		if (wanted && strcmp(wanted, a->store_id) == 0)
 			return true;

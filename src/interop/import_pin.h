@@ -18,6 +18,13 @@ struct pin_original {
 	struct slice_list origins, allocations; /* as they were given */
 	const struct copy *copies;              /* with the peer numbers of the target */
 	size_t n_copies;
+	struct ulid replaces; /* as in its creation */
+	struct pin_replacement {
+		uint64_t rev; /* of its end; 0: the pin is live */
+		struct ulid by;
+		struct slice cid;
+		bool is_kept;
+	} replaced;
 };
 
 struct import_pin {

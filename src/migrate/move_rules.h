@@ -10,6 +10,9 @@
 #include "store/document_kinds.h"
 #include "store/rows.h"
 
+/* From 2 on, a whole move carries kept content, links and the folder of the off-site copy.  0.5.0 names none. */
+#define MOVE_PROTOCOL 2
+
 enum move_step {
 	STEP_LEDGER,       /* history, before the owners */
 	STEP_RESTRICTIONS, /* before the pins */

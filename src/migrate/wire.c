@@ -4,6 +4,7 @@
 
 #include "interop/settings_json.h"
 #include "migrate/row_json.h"
+#include "model/cid.h"
 #include "model/time_text.h"
 
 void wire_write_bytes(struct json_writer *w, const char *name, struct slice bytes)
@@ -41,6 +42,25 @@ void wire_write_list(struct json_writer *w, const char *name, struct slice_list 
 	json_end_array(w);
 }
 
+static void write_id(struct json_writer *w, const char *name, const struct ulid *id)
+{
+	char text[ULID_TEXT_MAX];
+
+	ulid_text(id, text);
+	json_key_cstr(w, name, text);
+}
+
+static void write_replacement(struct json_writer *w, const struct pin_replacement *r)
+{
+	json_key(w, "replaced");
+	json_begin_object(w);
+	json_key_u64(w, "revision", r->rev);
+	write_id(w, "by", &r->by);
+	wire_write_bytes(w, "cid", r->cid);
+	json_key_bool(w, "kept", r->is_kept);
+	json_end_object(w);
+}
+
 static void write_original(struct json_writer *w, const struct pin_original *o)
 {
 	json_key(w, "original");
@@ -50,6 +70,10 @@ static void write_original(struct json_writer *w, const struct pin_original *o)
 	json_key_u64(w, "cid_base", o->cid_base);
 	wire_write_list(w, "origins", o->origins);
 	wire_write_list(w, "allocations", o->allocations);
+	if (!ulid_is_zero(&o->replaces))
+		write_id(w, "replaces", &o->replaces);
+	if (o->replaced.rev != 0)
+		write_replacement(w, &o->replaced);
 	json_key(w, "copies");
 	json_begin_array(w);
 	for (size_t i = 0; i < o->n_copies; i++)
@@ -99,12 +123,49 @@ static bool read_texts(const json_t *array, const char *name, struct arena *mem,
 	return true;
 }
 
+static bool read_replacement(const json_t *object, struct arena *mem, struct pin_original *o,
+			     struct err *err)
+{
+	struct members {
+		int64_t rev;
+		struct slice by, cid;
+		bool is_kept;
+	} m = { 0 };
+	static const struct json_field fields[] = {
+		{ .name = "revision",
+		  .kind = JSON_INT,
+		  .required = true,
+		  .offset = offsetof(struct members, rev),
+		  .min = 1,
+		  .max = TIME_TEXT_END - 1 },
+		{ .name = "by",
+		  .kind = JSON_STR,
+		  .required = true,
+		  .offset = offsetof(struct members, by) },
+		{ .name = "cid", .kind = JSON_STR, .offset = offsetof(struct members, cid) },
+		{ .name = "kept", .kind = JSON_FLAG, .offset = offsetof(struct members, is_kept) },
+	};
+	struct pin_replacement *r = &o->replaced;
+
+	if (!json_fields(object, "replaced", fields, ARRAY_LEN(fields), JSON_UNKNOWN_IGNORED, &m,
+			 &(uint64_t){ 0 }, err))
+		return false;
+	*r = (struct pin_replacement){ .rev = (uint64_t)m.rev, .is_kept = m.is_kept };
+	if (r->rev <= o->rev)
+		return err_set(err, ERR_INVALID,
+			       "The replacement must be later than the pin's revision.");
+	if (!ulid_parse(m.by, &r->by, err) || !wire_read_bytes(m.cid, "cid", mem, &r->cid, err))
+		return false;
+	return r->cid.len == 0 || cid_decode(r->cid, &(struct cid){ 0 }, err);
+}
+
 static bool read_original(const json_t *object, struct arena *mem, struct import_pin *pin,
 			  struct err *err)
 {
 	struct members {
 		int64_t created_at, rev, cid_base;
-		const json_t *origins, *allocations, *copies;
+		const json_t *origins, *allocations, *copies, *replaced;
+		struct slice replaces;
 	} m = { 0 };
 #define AT(member) .offset = offsetof(struct members, member)
 	static const struct json_field fields[] = {
@@ -115,6 +176,8 @@ static bool read_original(const json_t *object, struct arena *mem, struct import
 		{ "origins", JSON_LIST, AT(origins) },
 		{ "allocations", JSON_LIST, AT(allocations) },
 		{ "copies", JSON_LIST, AT(copies) },
+		{ "replaces", JSON_STR, AT(replaces) },
+		{ "replaced", JSON_MAP, AT(replaced) },
 	};
 	struct pin_original *o = &pin->original;
 
@@ -125,6 +188,10 @@ static bool read_original(const json_t *object, struct arena *mem, struct import
 		return err_set(err, ERR_INVALID,
 			       "The pin does not have the id that it is to keep.");
 	*o = (struct pin_original){ m.created_at, (uint64_t)m.rev, (uint8_t)m.cid_base };
+	if (m.replaces.ptr && !ulid_parse(m.replaces, &o->replaces, err))
+		return false;
+	if (m.replaced && !read_replacement(m.replaced, mem, o, err))
+		return false;
 	return read_texts(m.origins, "origins", mem, &o->origins, err) &&
 	       read_texts(m.allocations, "allocations", mem, &o->allocations, err) &&
 	       read_copies(m.copies, mem, o, err);

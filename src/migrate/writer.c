@@ -50,6 +50,7 @@ static bool make_facts(struct migrate_item *item, bool for_write, struct arena *
 		create->created_at = o->created_at;
 		create->cid_base = o->cid_base;
 		create->origins = o->origins;
+		create->replaces = o->replaces;
 		if (o->n_copies > 0)
 			create->allocations = o->allocations;
 		revision->rev = o->rev;
@@ -161,12 +162,36 @@ static bool validate(struct gate *gate, struct migrate_item *item, struct arena 
 	return true;
 }
 
+static bool is_written(const struct migrate_item *item, const struct cid_view *view)
+{
+	for (size_t i = 0; i < view->n_facts; i++)
+		if (is_same_request(&view->facts[i], item))
+			return true;
+	return false;
+}
+
+static bool is_replaced(const struct migrate_item *item)
+{
+	return item->in.original.replaced.rev != 0;
+}
+
+static bool has_ended(const struct migrate_item *item, const struct cid_view *view)
+{
+	for (size_t i = 0; i < view->n_facts; i++)
+		if (is_same_request(&view->facts[i], item) && view->facts[i].kind == FACT_END)
+			return true;
+	return false;
+}
+
 static void compare(struct migrate_item *item, const struct cid_view *view, int64_t now_us,
 		    struct arena *mem)
 {
 	const struct request *r = find_request(view, item, mem);
 
-	if (r) {
+	if (is_replaced(item)) {
+		item->id = item->source.create.request_id;
+		item->outcome = has_ended(item, view) ? MIGRATE_SAME : MIGRATE_MISSING;
+	} else if (r) {
 		item->id = r->create->request_id;
 		item->detail = differences(r, item, mem);
 		item->outcome = item->detail ? MIGRATE_DIFFERENT : MIGRATE_SAME;
@@ -208,6 +233,21 @@ static bool has_copy_on(const struct cid_view *view, uint32_t peer_no)
 	return false;
 }
 
+static struct fact end_of(const struct migrate_item *item)
+{
+	const struct pin_replacement *r = &item->in.original.replaced;
+
+	return (struct fact){ .owner = item->in.owner,
+			      .request_id = item->source.create.request_id,
+			      .rev = r->rev,
+			      .kind = FACT_END,
+			      .cause = END_BY_REPLACEMENT,
+			      .replaced_by = r->by,
+			      .heir_cid = r->cid,
+			      .reason = slice_str(r->is_kept ? retention_reason(RETENTION_KEPT)
+							     : "") };
+}
+
 /* The request keeps its id, and brings the copies that the store does not know.  The planner looks
  * later, so that it sees all requests of the CID. */
 static void keep_original(const struct migrate_item *item, const struct request *old,
@@ -217,14 +257,16 @@ static void keep_original(const struct migrate_item *item, const struct request 
 	const struct pin_original *o = &item->in.original;
 	struct copy *desired = arena_new_array(mem, struct copy, o->n_copies);
 	struct copy *observed = arena_new_array(mem, struct copy, o->n_copies);
-	struct fact *facts = arena_new_array(mem, struct fact, 2);
+	struct fact *facts = arena_new_array(mem, struct fact, 3);
 	struct wake *wake = arena_new_of(mem, struct wake);
 	bool created = false;
 
 	for (size_t i = 0; i < view->n_facts; i++) {
 		if (!is_same_request(&view->facts[i], item))
 			continue;
-		if (view->facts[i].rev >= o->rev) /* it was written, or changed here since */
+		if (view->facts[i].rev >=
+		    (is_replaced(item) ? o->replaced.rev
+				       : o->rev)) /* it was written, or changed here since */
 			return;
 		created = true;
 	}
@@ -242,6 +284,8 @@ static void keep_original(const struct migrate_item *item, const struct request 
 		.n_wake = 1,
 		.carried_over = true,
 	};
+	if (is_replaced(item))
+		facts[out->n_facts++] = end_of(item);
 	for (size_t i = 0; i < o->n_copies; i++) {
 		struct copy copy = o->copies[i];
 
@@ -281,14 +325,6 @@ static size_t replace(struct migrate_item *item, const struct request *old, uint
 				.heir_cid = item->in.pin.cid,
 				.reason = SLICE_LIT(ADOPTION_SUPERSEDED) };
 	return 3;
-}
-
-static bool is_written(const struct migrate_item *item, const struct cid_view *view)
-{
-	for (size_t i = 0; i < view->n_facts; i++)
-		if (is_same_request(&view->facts[i], item))
-			return true;
-	return false;
 }
 
 static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struct arena *mem,

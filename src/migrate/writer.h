@@ -7,7 +7,7 @@
  * The deny list applies; quotas do not.
  *
  * A pin with an `original` keeps its id, times and copies instead, and a later revision of it is
- * added to the same request.
+ * added to the same request.  It may be a replaced request, whose replacement must have been written before.
  */
 #pragma once
 

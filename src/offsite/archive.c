@@ -265,3 +265,34 @@ bool archive_delete(struct archive a, const struct cid *cid, struct err *err)
 				  err) &&
 	       objects_delete_all(a.objects, archive_folder(a, ARCHIVE_INDEX, cid, mem).path, err);
 }
+
+bool archive_is_folder_name(const char *name)
+{
+	return strlen(name) == STORE_ID_TEXT_LEN &&
+	       strspn(name, "0123456789abcdef") == STORE_ID_TEXT_LEN;
+}
+
+bool archive_find_elsewhere(struct archive a, const struct cid *cid, struct arena *mem,
+			    struct object_page *out, struct err *err)
+{
+	struct object_page folders, files;
+
+	if (!objects_list_all(a.objects, "", mem, &folders, err))
+		return false;
+	for (size_t i = 0; i < folders.n; i++) {
+		const struct archive other = { .objects = a.objects,
+					       .store_id = folders.at[i].name };
+
+		if (!archive_is_folder_name(other.store_id) ||
+		    strcmp(other.store_id, a.store_id) == 0)
+			continue;
+		if (!objects_list_all(a.objects,
+				      archive_folder(other, ARCHIVE_CONTENT, cid, mem).path, mem,
+				      &files, err))
+			return false;
+		if (files.n > 0 && !object_page_find(out, other.store_id))
+			object_page_add(out, folders.at[i], mem);
+		object_page_sort(out);
+	}
+	return true;
+}

@@ -11,6 +11,8 @@
 #include "offsite/archive_file.h"
 #include "offsite/parts.h"
 
+#define STORE_ID_TEXT_LEN 26
+
 struct archive {
 	struct objects *objects; /* NULL: there is no off-site copy */
 	const char *store_id;
@@ -65,3 +67,10 @@ bool archive_read_listed_entries(struct archive a, const struct cid *cid, struct
 
 /* Deletes a CID's manifest, its parts and its entries, in that order. */
 bool archive_delete(struct archive a, const struct cid *cid, struct err *err) MUST_CHECK;
+
+/* Whether a name at the top of the place can be that of a store's folder.  Pure. */
+bool archive_is_folder_name(const char *name);
+
+/* Adds the other folders in the place that have files of the CID to `out`, unless it has them. */
+bool archive_find_elsewhere(struct archive a, const struct cid *cid, struct arena *mem,
+			    struct object_page *out, struct err *err) MUST_CHECK;

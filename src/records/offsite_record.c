@@ -163,8 +163,9 @@ const struct field offsite_status_fields[] = {
 	      "The host of another installation that writes the copy. This one only reads it."),
 	FIELD("other_writer_active", field_flag, is_other_active,
 	      "True if it was seen to renew its mark."),
-	FIELD("deletions_wait", field_flag, delays_deletions,
-	      "True until the comparison has ended that a missing or older mark has started."),
+	FIELD("deletions_wait", field_flag, delays_deletions, "True while nothing is deleted."),
+	FIELD("deletions_wait_for", field_text, deletions_wait_for,
+	      "What they wait for, as a phrase."),
 	FIELD("backlog_since", field_int, backlog_since, "Since when the oldest CID waits.",
 	      .flags = FIELD_PRIVATE),
 	FIELD("backup_at", field_int, backup_at, "The time of the last backup of the store.",
@@ -182,11 +183,29 @@ const struct field offsite_status_fields[] = {
 	      .flags = FIELD_PRIVATE, .max = 4095),
 	FIELD("url_hash", field_int, url_hash, "A hash of the URL that was last used.",
 	      .flags = FIELD_PRIVATE, .max = UINT32_MAX),
+	FIELD("folder_hash", field_int, folder_hash,
+	      "A hash of the folder that was last used, unless that was the store's own.",
+	      .flags = FIELD_PRIVATE, .max = UINT32_MAX),
 	FIELD("started_at", field_int, started_at, "When that URL was first used.",
 	      .flags = FIELD_PRIVATE),
 	FIELD("listed_stamp", field_int, listed_stamp,
 	      "The stamp under which every CID there has got a document.", .flags = FIELD_PRIVATE,
 	      .max = UINT32_MAX),
+	{ NULL },
+};
+#undef RECORD
+
+#define RECORD struct offsite_folder
+const struct field offsite_folder_fields[] = {
+	FIELD("name", field_text, name, "The id of the store that has begun the folder.",
+	      .flags = FIELD_REQUIRED),
+	FIELD("arriving", field_flag, is_arriving, "True until the move has brought all pins."),
+	FIELD("moved_at", field_int, moved_at, "When the move began."),
+	FIELD("finishes", field_int, finishes,
+	      "The number of `migrate finish` calls before the move."),
+	FIELD("source_writer", field_int, source_writer, "The `epoch` in the source's mark."),
+	FIELD("source_serial", field_int, source_serial,
+	      "The serial number of that mark, unless the source was a backup."),
 	{ NULL },
 };
 #undef RECORD

@@ -76,12 +76,22 @@ struct offsite_status {
 	struct slice_list over_quota_owners, damaged_cids, abandoned_cids;
 	int64_t backlog, backlog_since, failing, sent_bytes;
 	bool is_searching, is_other_active, is_dismissed, delays_deletions;
-	const char *error, *backup_error, *other_writer;
+	const char *error, *backup_error, *other_writer, *deletions_wait_for;
 	int64_t backup_at, checked_at, compared_at;
 
 	int64_t started_at;
 	uint64_t mark_serial;
-	uint32_t url_hash, listed_stamp, check_scope;
+	uint32_t url_hash, folder_hash, listed_stamp, check_scope;
+};
+
+struct offsite_folder {
+	const char *name;  /* the id of the store that has begun it */
+	bool is_inherited; /* with a move; not stored, and the rest is zero without it */
+	bool is_arriving;  /* that move has not brought all pins yet */
+	int64_t moved_at;
+	uint64_t finishes; /* the number of `migrate finish` calls before it */
+	uint64_t source_writer,
+		source_serial; /* of the source's last mark; the serial is 0 if the source may still run */
 };
 
 enum offsite_action { ORDER_SCAN, ORDER_SYNC, ORDER_CHECK, ORDER_REMOVE, ORDER_BACKUP };
@@ -99,4 +109,4 @@ struct origin_status {
 };
 
 extern const struct field offsite_record_fields[], offsite_status_fields[], offsite_order_fields[],
-	origin_status_fields[];
+	offsite_folder_fields[], origin_status_fields[];

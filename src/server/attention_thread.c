@@ -39,7 +39,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.rf_min = (int32_t)s->config->owner.rf_min,
 		.max_traffic = (int64_t)s->config->owner.max_traffic,
 		.has_own_worker = s->worker != NULL,
-		.has_offsite = api->offsite_url != NULL,
+		.has_offsite = api_has_offsite(api),
 		.has_backup_key = api->has_backup_key,
 		.needs_backups = s->config->store.kind == STORE_ROCKSDB,
 		.gateway_url_problem = config_gateway_url_problem(s->config, s->mem),

@@ -450,7 +450,7 @@ static void make_api(struct server *s)
 				  .lends = c->upload.lends_slots },
 		.keep_free_bytes = c->planner.keep_free,
 		.keep_removed_us = c->owner.keep_removed_us,
-		.offsite_url = *c->offsite.url ? c->offsite.url : NULL,
+		.offsite = offsite_place(c),
 		.has_backup_key = *c->offsite.backup_key != '\0',
 		.upload_wait_us = c->upload.queue_us,
 		.download_slots = { (unsigned)c->download.max_concurrent,

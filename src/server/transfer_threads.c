@@ -9,6 +9,7 @@
 enum pool { RELAYING, SEARCHING, LEADING, MARKING, SCANNING, WRITING, POOLS };
 
 struct transfer_threads {
+	struct server *server;
 	atomic_bool stopping;
 	struct relay_options options;
 	struct copy_relay *relay;
@@ -91,6 +92,11 @@ static void offer_files(void *threads, const struct cid_view *view)
 	copy_relay_add(((struct transfer_threads *)threads)->relay, 0, view->cid, &demand);
 }
 
+static bool has_old_server(void *threads)
+{
+	return system_view_has_old_server(((struct transfer_threads *)threads)->server);
+}
+
 static bool open_offsite(struct server *s, struct transfer_threads *t, struct err *err)
 {
 	const struct config *c = s->config;
@@ -107,11 +113,12 @@ static bool open_offsite(struct server *s, struct transfer_threads *t, struct er
 		.is_shared = s->clustered,
 		.wake = wake_keeper,
 		.found = offer_files,
+		.has_old_server = has_old_server,
 		.ctx = t,
 	};
 
 	options.place.stopping = &t->stopping;
-	return objects_open(&options.place, &t->options.archive.objects, err) &&
+	return objects_open(&options.place, &t->options.offsite, err) &&
 	       keeper_new(&options, &t->keeper, err);
 }
 
@@ -135,6 +142,7 @@ bool transfer_threads_new(struct server *s, struct transfer_threads **out, struc
 {
 	struct transfer_threads *t = xcalloc(1, sizeof(*t));
 
+	t->server = s;
 	for (size_t i = 0; i < POOLS; i++)
 		t->pools[i] = role_pool_new(roles[i].n_threads);
 	t->options = (struct relay_options){ .nodes = s->nodes,
@@ -142,7 +150,6 @@ bool transfer_threads_new(struct server *s, struct transfer_threads **out, struc
 					     .bus = s->bus,
 					     .shards = membership_shards(s),
 					     .gateways = make_gateways(s, &t->stopping),
-					     .archive = { .store_id = store_id(s->store) },
 					     .joins_nodes = s->config->peer.relay,
 					     .default_quota = s->config->owner.quota_bytes,
 					     .stopping = &t->stopping,
@@ -214,6 +221,6 @@ void transfer_threads_free(struct transfer_threads *t)
 	relay_search_free(t->search);
 	copy_relay_free(t->relay);
 	gateways_free(t->options.gateways);
-	objects_close(t->options.archive.objects);
+	objects_close(t->options.offsite);
 	xfree(t);
 }

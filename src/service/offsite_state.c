@@ -47,14 +47,16 @@ bool offsite_record_read(const struct documents *docs, const struct cid *cid, st
 bool offsite_status_read(const struct documents *docs, struct arena *mem,
 			 struct offsite_status *out, struct err *err)
 {
-	*out = (struct offsite_status){ .error = "", .backup_error = "", .other_writer = "" };
+	*out = (struct offsite_status){
+		.error = "", .backup_error = "", .other_writer = "", .deletions_wait_for = ""
+	};
 	return documents_get_record(docs, OFFSITE_STATUS_NAME, mem, out, NULL, err);
 }
 
 static enum doc_step dismiss(void *ctx UNUSED, struct doc_edit *edit)
 {
 	json_object_set_new(edit->body, "dismissed", json_true());
-	return edit->exists ? DOC_PUT : DOC_KEEP;
+	return DOC_PUT;
 }
 
 bool offsite_status_dismiss(const struct documents *docs, struct err *err)

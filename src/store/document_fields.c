@@ -98,6 +98,11 @@ const struct field doc_node_checks_fields[] = {
 
 const struct field doc_drain_fields[] = { { NULL } };
 
+const struct field doc_link_key_fields[] = {
+	{ .name = "key", .description = "32 bytes in hex." },
+	{ NULL },
+};
+
 const struct field doc_other_store_fields[] = { { NULL } };
 
 const struct field doc_gateway_default_fields[] = {

@@ -74,7 +74,7 @@ BELOW = {  # folder: what it may include besides itself
     "role/offsite": f"{ROLE} role/worker nodes content offsite backup",
     "role/follows": f"{ROLE} role/worker nodes content",
     "role/attention": f"{ROLE} role/worker nodes backup",
-    "role/api": f"{ROLE} nodes content migrate backup role/attention role/reconciler role/worker",
+    "role/api": f"{ROLE} nodes content migrate backup offsite role/attention role/reconciler role/worker",
     "remote": f"{ROLE} role/worker role/coordinator",
     "remote/hub": f"{ROLE} role/worker role/coordinator nodes bus/local bus/nats remote",
     "remote/agent": f"{ROLE} role/worker role/coordinator nodes bus/local bus/nats remote",

@@ -8,8 +8,7 @@
 #include "cli/progress.h"
 #include "cli/table.h"
 
-#define POLL_US        200000
-#define DELETIONS_WAIT "wait until all files are compared"
+#define POLL_US 200000
 
 static uint64_t count_of(const json_t *status, const char *name)
 {
@@ -40,6 +39,13 @@ static const char *other_writer_text(const json_t *status, struct arena *mem)
 	const char *host = member(mem, status, "other_writer", "");
 
 	return *host ? arena_printf(mem, "another installation, on %s", host) : "";
+}
+
+static const char *deletions_text(const json_t *status, const char *subject, struct arena *mem)
+{
+	const char *hold = member(mem, status, "deletions_wait_for", "");
+
+	return *hold ? arena_printf(mem, "%swait for %s", subject, hold) : "";
 }
 
 static void print_status(const struct client *client, const json_t *status)
@@ -96,8 +102,7 @@ static void print_status(const struct client *client, const json_t *status)
 					member_size(mem, status, "abandoned_bytes"),
 					member_list(mem, status, "abandoned_cids")),
 			   mem);
-	print_line("deletions", json_object_get(status, "deletions_wait") ? DELETIONS_WAIT : "",
-		   mem);
+	print_line("deletions", deletions_text(status, "", mem), mem);
 	print_line("written by", other_writer_text(status, mem), mem);
 	print_line("store backup", backup_text(status, mem), mem);
 	print_line("last check", member_when(mem, status, "last_check"), mem);
@@ -149,8 +154,7 @@ static bool is_backing_up(const json_t *status)
 
 static const char *cause_of_wait(const json_t *status, struct arena *mem)
 {
-	const char *cause =
-		json_object_get(status, "deletions_wait") ? "Deletions " DELETIONS_WAIT "." : "";
+	const char *cause = deletions_text(status, "Deletions ", mem);
 
 	if (json_object_get(status, "other_writer"))
 		cause = arena_printf(mem, "The copy is written by %s.",
@@ -265,10 +269,32 @@ static void await_backup(struct client *client, int64_t until_us)
 			    stderr);
 }
 
+/* True if files of the CID may be left. */
+static bool report_other_folders(const json_t *reply, const char *cid, struct arena *mem)
+{
+	const char *folders = member_list(mem, reply, "other_folders"),
+		   *error = member(mem, reply, "other_folders_error", "");
+
+	(void)fflush(stdout);
+	if (*folders)
+		(void)fprintf(stderr,
+			      "pinfold: The folders of other stores still have %s: %s. Run this "
+			      "command on those installations, or delete "
+			      "FOLDER/content/%s/ and FOLDER/index/%s/ yourself.\n",
+			      cid, text_cleaned(folders, mem), cid, cid);
+	if (*error)
+		(void)fprintf(stderr,
+			      "pinfold: Cannot look for %s in the folders of other stores: %s. Run "
+			      "this command again.\n",
+			      cid, text_cleaned(error, mem));
+	return *folders || *error;
+}
+
 enum exit_code cmd_offsite_rm(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code = client_open(in, &client);
+	bool is_left = false;
 
 	for (size_t i = 0; i < in->n_args && !code; i++) {
 		const char *cid = client_escape(&client, plain_cid(in->args[i], in->mem));
@@ -290,8 +316,9 @@ enum exit_code cmd_offsite_rm(struct invocation *in)
 			       member_size(in->mem, reply, "bytes"));
 		else
 			printf("The off-site copy has no files of %s.\n", cid);
+		is_left |= report_other_folders(reply, cid, in->mem);
 	}
 	if (!code)
 		await_backup(&client, mono_us() + given_duration(in, "timeout", US_PER_MIN));
-	return code;
+	return !code && is_left ? EXIT_FAILED : code;
 }

@@ -1,7 +1,7 @@
 /*
- * kept_content.h -- what a migration makes of the source's kept content (store/kept.h).
+ * kept_content.h -- what a merge makes of the source's kept content (store/kept.h).
  *
- * The server imports only live requests, so the content moves as an entry of lost+found.
+ * In a merge the pins get new ids, so the content moves as an entry of lost+found.
  */
 #pragma once
 

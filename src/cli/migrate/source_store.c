@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "base/counted.h"
 #include "cli/migrate/kept_content.h"
 #include "cli/migrate/sources.h"
 #include "cli/migrate/store_move.h"
@@ -9,15 +10,25 @@
 #include "planning/wanted.h"
 #include "service/access/members.h"
 #include "service/recovery.h"
+#include "store/kept.h"
 #include "store/schema.h"
 
 #define ROWS_MAX 100 /* owners or keys in one call */
+
+struct replaced_pin {
+	struct request_ref ref;
+	int64_t created_at;
+};
 
 struct source {
 	struct store_move move;
 	struct slice pin_name; /* of the Kubo pins that the source made */
 	struct arena *mem;     /* reset for each CID */
 	enum exit_code code;
+	uint64_t n_unpinning; /* copies that the source was about to remove */
+	struct replaced_pin
+		*replaced; /* that wait for the end of the scan, in the command's arena */
+	size_t n_replaced, cap_replaced;
 };
 
 static bool is_directory(const char *path)
@@ -249,6 +260,19 @@ static int by_peer(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+/* An update that raced with the replacement may be the later of the two. */
+static struct pin_replacement replacement_of(const struct request *r)
+{
+	if (r->life != REQUEST_REPLACED)
+		return (struct pin_replacement){ 0 };
+	return (struct pin_replacement){ .rev = r->end->rev > r->revision->rev
+							? r->end->rev
+							: r->revision->rev + 1,
+					 .by = r->end->replaced_by,
+					 .cid = r->end->heir_cid,
+					 .is_kept = request_is_kept(r) };
+}
+
 static struct pin_original original_of(const struct source *s, const struct scanned_pin *scanned)
 {
 	const struct fact *create = scanned->request->create;
@@ -262,13 +286,15 @@ static struct pin_original original_of(const struct source *s, const struct scan
 	}
 	if (n > 1)
 		qsort(copies, n, sizeof(*copies), by_peer);
-	return (struct pin_original){ create->created_at,
-				      scanned->request->revision->rev,
-				      create->cid_base,
-				      request_origins(scanned->request),
-				      create->allocations,
-				      copies,
-				      n };
+	return (struct pin_original){ .created_at = create->created_at,
+				      .rev = scanned->request->revision->rev,
+				      .cid_base = create->cid_base,
+				      .origins = request_origins(scanned->request),
+				      .allocations = create->allocations,
+				      .copies = copies,
+				      .n_copies = n,
+				      .replaces = create->replaces,
+				      .replaced = replacement_of(scanned->request) };
 }
 
 static enum exit_code add_pin(struct source *s, const struct scanned_pin *scanned)
@@ -287,6 +313,56 @@ static enum exit_code add_pin(struct source *s, const struct scanned_pin *scanne
 	if (s->move.move.whole)
 		pin.original = original_of(s, scanned);
 	return migration_add(s->move.m, &pin);
+}
+
+static void defer_replaced(struct source *s, const struct fact *create)
+{
+	struct arena *mem = s->move.m->in->mem;
+
+	s->replaced =
+		arena_grow(mem, s->replaced, s->n_replaced, &s->cap_replaced, sizeof(*s->replaced));
+	s->replaced[s->n_replaced++] =
+		(struct replaced_pin){ .ref = { .cid = arena_copy(mem, create->cid),
+						.owner = arena_copy(mem, create->owner),
+						.id = create->request_id },
+				       .created_at = create->created_at };
+}
+
+static int newest_first(const void *a, const void *b)
+{
+	const int64_t x = ((const struct replaced_pin *)a)->created_at,
+		      y = ((const struct replaced_pin *)b)->created_at;
+
+	return (x < y) - (x > y);
+}
+
+/* The server releases content whose replacement it does not know, so that must have arrived before. */
+static enum exit_code add_replaced(struct source *s, const struct request_ref *ref)
+{
+	struct store *store = s->move.from->store;
+	const struct owner_pin *replacement;
+	struct request *requests;
+	struct cid_view view;
+	struct err err;
+
+	arena_reset(s->mem);
+	if (!store_view(store, ref->cid, s->mem, &view, &err))
+		return offline_failed(&err);
+	for (size_t i = requests_fold(view.facts, view.n_facts, s->mem, &requests); i-- > 0;) {
+		const struct request *r = &requests[i];
+		enum exit_code code;
+
+		if (r->life != REQUEST_REPLACED || ulid_cmp(&r->create->request_id, &ref->id) != 0)
+			continue;
+		if (!store_find(store, ref->owner, r->end->replaced_by, s->mem, &replacement, &err))
+			return offline_failed(&err);
+		code = replacement ? EXIT_DONE : migration_drain(s->move.m);
+		return code ? code
+			    : add_pin(s, &(struct scanned_pin){ .request = r,
+								.copies = view.copies,
+								.n_copies = view.n_copies });
+	}
+	return EXIT_DONE;
 }
 
 static enum exit_code add_requests(struct source *s, const struct cid_view *view)
@@ -308,6 +384,10 @@ static enum exit_code add_requests(struct source *s, const struct cid_view *view
 
 		if (!requests[i].wanted)
 			continue;
+		if (r->life == REQUEST_REPLACED && s->move.carries_all) {
+			defer_replaced(s, r->create);
+			continue;
+		}
 		if (r->life == REQUEST_REPLACED) {
 			pin.request = kept_content_entry(r, view, s->mem);
 			if (!pin.request)
@@ -330,6 +410,9 @@ static bool on_cid(void *ctx, const struct cid_view *view, struct slice position
 	for (size_t i = 0; i < STORE_POSITION_BUCKET; i++)
 		bucket = bucket << 8 | position.ptr[i];
 	s->move.m->share = (double)bucket / (double)(UINT32_C(1) << BUCKET_BITS);
+	for (size_t i = 0; i < view->n_copies; i++)
+		s->n_unpinning += !view->copies[i].desired &&
+				  copy_status(&view->copies[i]).holds != HOLDS_NOTHING;
 	s->code = add_requests(s, view);
 	return s->code == EXIT_DONE;
 }
@@ -340,6 +423,18 @@ static enum exit_code copy_pins(struct source *s)
 
 	if (!store_scan_cids(s->move.from->store, 0, 1, (struct slice){ 0 }, on_cid, s, &err))
 		return offline_failed(&err);
+	if (s->n_unpinning > 0 && s->move.m->mode != MIGRATION_VERIFY)
+		migration_warns(s->move.m, "removed content",
+				arena_printf(s->mem,
+					     "the source had not yet unpinned %s, which may stay "
+					     "on the nodes; see `pinfold drift --foreign`",
+					     counted(s->n_unpinning, "Kubo pin").text));
+	if (!s->code)
+		s->code = migration_drain(s->move.m);
+	if (s->n_replaced > 1)
+		qsort(s->replaced, s->n_replaced, sizeof(*s->replaced), newest_first);
+	for (size_t i = 0; i < s->n_replaced && !s->code; i++)
+		s->code = add_replaced(s, &s->replaced[i].ref);
 	return s->code ? s->code : migration_drain(s->move.m);
 }
 

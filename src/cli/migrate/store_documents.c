@@ -4,8 +4,10 @@
 
 #include "cli/migrate/store_move.h"
 #include "service/access/access.h"
+#include "service/access/link_keys.h"
 #include "service/billing/accounts.h"
 #include "service/fields.h"
+#include "service/node_checks.h"
 
 static json_t *body_of(const struct document *doc)
 {
@@ -159,6 +161,37 @@ static enum exit_code on_document(void *ctx, const void *row, struct arena *mem)
 			     &doc);
 }
 
+static enum exit_code add_link_keys(struct pass *p)
+{
+	const struct store_move *s = p->s;
+	struct document docs[LINK_KEYS];
+	enum exit_code code = EXIT_DONE;
+
+	link_keys_export(s->keys, store_id(s->from->store), s->move.started_at, s->m->in->mem,
+			 docs);
+	for (size_t i = 0; i < LINK_KEYS && !code; i++)
+		code = on_document(p, &docs[i], s->m->in->mem);
+	return code;
+}
+
+/* A backup lacks the newest pins of its store. */
+static bool takes_all_pins(const struct store_move *s)
+{
+	return s->m->mode == MIGRATION_IMPORT && s->m->take && !s->stale;
+}
+
+/* The nodes keep the pins that have the source's name, and the last inventory check has taken them for a stranger's. */
+static enum exit_code acknowledge_source(struct pass *p)
+{
+	const struct doc_name name = other_store_name(slice_str(store_id(p->s->from->store)));
+	const struct document doc = { .kind = slice_str(document_schema(name.kind)->name),
+				      .scope = name.scope,
+				      .key = name.key,
+				      .body = SLICE_LIT("{}") };
+
+	return row_batch_add(&p->add, &doc);
+}
+
 enum exit_code store_move_documents(struct store_move *s, enum move_step step)
 {
 	struct pass p = { s,
@@ -169,6 +202,10 @@ enum exit_code store_move_documents(struct store_move *s, enum move_step step)
 			  { s, TABLE_DOCUMENTS, false, false, on_held } };
 	enum exit_code code = each_source_row(s, TABLE_DOCUMENTS, on_document, &p);
 
+	if (!code && s->carries_all && !s->stale)
+		code = add_link_keys(&p);
+	if (!code && step == STEP_ROLES && takes_all_pins(s))
+		code = acknowledge_source(&p);
 	code = row_batch_end(&p.add, code);
 	code = row_batch_end(&p.replace, code);
 	code = row_batch_end(&p.require, code);
@@ -180,6 +217,14 @@ void store_move_report_left(struct store_move *s)
 	struct arena *mem = s->m->in->mem;
 	const char *rest = "";
 
+	if (s->folder.name && !s->carries_all)
+		migration_warns(
+			s->m, "off-site copy",
+			arena_printf(mem,
+				     "its files stay behind in the folder %s, and this server "
+				     "writes the content again; delete that folder when "
+				     "`pinfold offsite sync` has succeeded",
+				     s->folder.name));
 	if (s->move.whole)
 		return;
 	if (s->left[DOCUMENT_INVOICE] > 0)
@@ -190,6 +235,9 @@ void store_move_report_left(struct store_move *s)
 		if (s->left[kind] > 0 && kind != DOCUMENT_INVOICE)
 			rest = arena_printf(mem, "%s, %s (%" PRIu64 ")", rest,
 					    document_schema(kind)->name, s->left[kind]);
-	migration_warns(s->m, "not merged",
-			arena_printf(mem, "the audit log, usage events, webhook logs%s", rest));
+	migration_warns(
+		s->m, "not merged",
+		arena_printf(mem,
+			     "the audit log, usage events, webhook logs, removed pins, links%s",
+			     rest));
 }

@@ -2,6 +2,7 @@
 #include "cli/migrate/store_move.h"
 #include "service/audit/record.h"
 #include "service/billing/usage.h"
+#include "service/removal.h"
 #include "store/usage_log.h"
 
 #define PAGE 1000
@@ -10,6 +11,7 @@ struct reader {
 	struct store_move *s;
 	struct row_batch *batch; /* NULL: the events are only added to the fingerprint */
 	uint64_t fingerprint;
+	bool reads_removals;
 	enum exit_code code; /* of the batch */
 };
 
@@ -17,6 +19,28 @@ static bool take(struct reader *r, const struct event_row *row)
 {
 	r->fingerprint += (uint64_t)row->at;
 	return !r->batch || (r->code = row_batch_add(r->batch, row)) == EXIT_DONE;
+}
+
+/* The record names the nodes that held the pin, and the target numbers them in its own way. */
+static bool take_removal(struct reader *r, const struct event_row *row, struct arena *mem)
+{
+	struct event_row renumbered;
+	struct removal removal;
+	uint32_t *peers;
+	size_t n = 0;
+
+	if (!removal_decode(row, mem, &removal, &(struct err){ 0 }))
+		return take(r, row);
+	peers = arena_new_array(mem, uint32_t, removal.n_peers + 1);
+	for (size_t i = 0; i < removal.n_peers; i++) {
+		peers[n] = store_move_peer_no(r->s, removal.peers[i]);
+		n += peers[n] != 0;
+	}
+	removal.peers = peers;
+	removal.n_peers = n;
+	renumbered = removal_encode(&removal, mem);
+	renumbered.hour = row->hour;
+	return take(r, &renumbered);
 }
 
 static bool read_shard(struct reader *r, struct slice stream, uint8_t shard, struct err *err)
@@ -31,9 +55,11 @@ static bool read_shard(struct reader *r, struct slice stream, uint8_t shard, str
 		mem = arena_new();
 		if (!store_events(r->s->from->store, &query, mem, &rows, &n, err))
 			return false;
-		for (size_t i = 0; i < n; i++)
-			if (!take(r, query.after = rows[i]))
+		for (size_t i = 0; i < n; i++) {
+			query.after = rows[i];
+			if (!(r->reads_removals ? take_removal(r, rows[i], mem) : take(r, rows[i])))
 				return false;
+		}
 	}
 	return true;
 }
@@ -90,6 +116,19 @@ static bool read_usage(const struct documents *docs UNUSED, struct slice owner, 
 	       (!r->batch || close_usage(r, owner, err));
 }
 
+static bool read_removals(const struct documents *docs UNUSED, struct slice owner, void *ctx,
+			  struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct reader *r = ctx;
+	bool ok;
+
+	r->reads_removals = true;
+	ok = read_stream(r, removal_stream(owner, mem), REMOVAL_SHARDS, err);
+	r->reads_removals = false;
+	return ok;
+}
+
 static struct documents documents_of(struct store_move *s)
 {
 	return (struct documents){ s->from->store, &s->from->clock };
@@ -131,6 +170,7 @@ enum exit_code store_move_history(struct store_move *s)
 	if (!s->move.whole || (s->move.stage != STAGE_BEGUN && s->m->mode != MIGRATION_VERIFY))
 		return EXIT_DONE;
 	if (!each_owner(&docs, read_usage, &r, &err) ||
+	    !each_owner(&docs, read_removals, &r, &err) ||
 	    !read_stream(&r, AUDIT_STREAM, AUDIT_CHECKPOINT_SHARD + 1, &err))
 		return row_batch_end(&batch, r.code ? r.code : offline_failed(&err));
 	return row_batch_end(&batch, each_source_row(s, TABLE_DOCUMENTS, read_webhook_log, &r));

@@ -5,6 +5,9 @@
 #include "migrate/row_json.h"
 #include "migrate/wire.h"
 #include "service/access/access.h"
+#include "service/offsite_folder.h"
+#include "service/offsite_state.h"
+#include "service/recovery.h"
 #include "store/schema.h"
 
 #define BATCH_BYTES      ((size_t)128 << 10) /* with one more row, below the default http.max_body */
@@ -21,13 +24,44 @@ static enum exit_code tell_source(struct store_move *s, enum move_stage stage,
 				 "history", (json_int_t)s->history, "stage", stage, "write",
 				 m->mode == MIGRATION_IMPORT, "pause_billing",
 				 doubt == DOUBT_BILLING, "restored", doubt == DOUBT_RESTORED);
-	enum exit_code code = client_call(&m->client, "POST", "/v1/migration/source", body, &reply);
+	enum exit_code code;
 
-	if (!code && stage == STAGE_BEGUN)
-		s->move = (struct move){ json_is_true(json_object_get(reply, "whole")),
-					 json_integer_value(json_object_get(reply, "stage")),
-					 json_integer_value(json_object_get(reply, "started_us")) };
-	return code;
+	if (s->carries_all && s->folder.name) {
+		json_object_set_new(body, "offsite", json_object());
+		fields_write(&(struct field_context){ 0 }, offsite_folder_fields, &s->folder,
+			     json_object_get(body, "offsite"));
+	}
+	code = client_call(&m->client, "POST", "/v1/migration/source", body, &reply);
+	if (code || stage != STAGE_BEGUN)
+		return code;
+	s->move = (struct move){ json_is_true(json_object_get(reply, "whole")),
+				 json_integer_value(json_object_get(reply, "stage")),
+				 json_integer_value(json_object_get(reply, "started_us")) };
+	s->carries_all = s->move.whole &&
+			 json_integer_value(json_object_get(reply, "protocol")) >= MOVE_PROTOCOL;
+	return EXIT_DONE;
+}
+
+/* The original of a backup may still run, so the target must not take its mark at once. */
+static bool read_folder(struct store_move *s, struct err *err)
+{
+	const struct documents docs = { .store = s->from->store, .clock = &s->from->clock };
+	struct arena *mem = s->m->in->mem;
+	struct offsite_status status;
+	struct offsite_folder folder;
+	struct holds holds;
+
+	if (!offsite_status_read(&docs, mem, &status, err) ||
+	    !offsite_folder_read(&docs, mem, &folder, err) ||
+	    !recovery_read(&docs, mem, &holds, err))
+		return false;
+	if (status.url_hash != 0 && !status.is_dismissed)
+		s->folder = (struct offsite_folder){
+			.name = folder.name,
+			.source_writer = offsite_writer_id(docs.store, &folder, holds.epoch),
+			.source_serial = s->stale ? 0 : status.mark_serial
+		};
+	return true;
 }
 
 enum exit_code store_move_open(struct store_move *s)
@@ -38,7 +72,8 @@ enum exit_code store_move_open(struct store_move *s)
 
 	s->held_owners = json_object();
 	s->held_subjects = json_object();
-	if (!keys_open(s->from->store, &s->from->clock, &s->from->rand, &s->keys, &err))
+	if (!keys_open(s->from->store, &s->from->clock, &s->from->rand, &s->keys, &err) ||
+	    !read_folder(s, &err))
 		return offline_failed(&err);
 	s->source_keys = move_source_keys(s->keys);
 	code = store_history_fingerprint(s, &s->history);

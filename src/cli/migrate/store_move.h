@@ -9,6 +9,7 @@
 #include "cli/migrate/migration.h"
 #include "cli/offline.h"
 #include "migrate/move_rows.h"
+#include "records/offsite_record.h"
 
 enum move_doubt { DOUBT_NONE, DOUBT_BILLING, DOUBT_RESTORED }; /* what the target must wait for */
 
@@ -20,7 +21,9 @@ struct store_move {
 	size_t n_peers;
 
 	struct move move;
-	uint64_t history; /* see struct move_source */
+	bool carries_all;             /* it is whole, and the server speaks MOVE_PROTOCOL */
+	struct offsite_folder folder; /* of the source; its name is NULL without an off-site copy */
+	uint64_t history;             /* see struct move_source */
 	struct keys *keys;
 	json_t *source_keys;
 
@@ -86,5 +89,5 @@ void store_move_report_left(struct store_move *s);
 /* The fingerprint of the source's usage events. */
 enum exit_code store_history_fingerprint(struct store_move *s, uint64_t *out);
 
-/* Moves the usage events, the audit log and the webhooks' logs. */
+/* Moves the usage events, the removed pins, the audit log and the webhooks' logs. */
 enum exit_code store_move_history(struct store_move *s);

@@ -22,6 +22,7 @@
 #include "nodes/checkup.h"
 #include "nodes/nodes.h"
 #include "nodes/slots.h"
+#include "offsite/objects.h"
 #include "planning/held_back.h"
 #include "planning/shortage.h"
 #include "planning/unplaced.h"
@@ -133,7 +134,8 @@ struct api_options { /* what they point to outlives the api */
 	struct tracer *tracer;             /* may be NULL */
 	struct events *events;             /* for /v1/events; may be NULL */
 
-	const char *offsite_url; /* NULL: there is no off-site copy */
+	struct objects_options
+		offsite; /* its `url` is NULL or empty if there is no off-site copy */
 	bool has_backup_key;
 	const struct ip_net *origin_nets; /* private networks that workers may dial origins in */
 	size_t n_origin_nets;
@@ -210,3 +212,9 @@ bool api_has_transfers(struct api *api);
 
 /* Something about `cid` has changed: answers who waits for it.  Any thread. */
 void api_pin_changed(struct api *api, struct slice cid);
+
+/* Whether offsite.url is set. */
+static inline bool api_has_offsite(const struct api_options *options)
+{
+	return options->offsite.url && *options->offsite.url;
+}

@@ -1,7 +1,7 @@
 openapi = custom_target('openapi_json', input: 'openapi.json', output: 'openapi_json.c',
   command: [find_program('../../../tools/embed.py'), 'openapi_json', '@INPUT@', '@OUTPUT@'])
 
-api_needs = [role, role_attention, nodes, content, interop, migrate, backup, json, net, grpc, slo, crypto]
+api_needs = [role, role_attention, nodes, content, interop, migrate, backup, offsite, json, net, grpc, slo, crypto]
 api = declare_dependency(
   link_with: static_library('api', openapi, console_assets,
     'admission.c',

@@ -205,7 +205,7 @@ static bool look_outside(struct call *c, const struct owner_pin *row, struct pin
 		if (found)
 			extra->origins[extra->n_origins++] = origin;
 	}
-	if (!c->api->options.offsite_url)
+	if (!api_has_offsite(&c->api->options))
 		return true;
 	if (!offsite_record_read(&docs, &cid, c->mem, &record, err))
 		return false;

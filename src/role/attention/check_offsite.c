@@ -1,6 +1,7 @@
 /* The check of the off-site copy.  Its failures are jobs. */
 #include "model/duration.h"
 #include "role/attention/check.h"
+#include "service/offsite_folder.h"
 #include "service/offsite_state.h"
 
 static void add_count(struct check_step *step, enum attention_code code, int64_t count,
@@ -32,6 +33,19 @@ static void add_backlog(struct check_step *step, const struct offsite_status *st
 			       status->is_searching ? " More may be found." : ""));
 }
 
+static bool check_turned_off(struct check_step *step, const struct offsite_status *status,
+			     struct err *err)
+{
+	struct offsite_folder folder;
+
+	step->reads++;
+	if (!offsite_folder_read(&step->docs, step->mem, &folder, err))
+		return false;
+	add_count(step, ATTENTION_OFFSITE_TURNED_OFF,
+		  (status->url_hash != 0 || folder.is_inherited) && !status->is_dismissed, NULL);
+	return true;
+}
+
 bool check_offsite(struct check_step *step, struct err *err)
 {
 	struct offsite_status status;
@@ -39,11 +53,8 @@ bool check_offsite(struct check_step *step, struct err *err)
 	step->reads++;
 	if (!offsite_status_read(&step->docs, step->mem, &status, err))
 		return false;
-	if (!step->options->has_offsite) {
-		add_count(step, ATTENTION_OFFSITE_TURNED_OFF,
-			  status.url_hash != 0 && !status.is_dismissed, NULL);
-		return true;
-	}
+	if (!step->options->has_offsite)
+		return check_turned_off(step, &status, err);
 	add_count(step, ATTENTION_OFFSITE_NO_BACKUP,
 		  step->options->needs_backups && !step->options->has_backup_key, NULL);
 	add_count(step, ATTENTION_OFFSITE_OTHER_WRITER, *status.other_writer != '\0',

@@ -55,7 +55,7 @@ bool keeper_list_files(struct keeper *k, struct arena *mem, struct err *err)
 		s->census = census_new((uint64_t)k->tally.totals.cids);
 	pthread_mutex_unlock(&k->lock);
 	s->files.is_flat = true;
-	ok = objects_list(k->archive.objects, arena_printf(mem, "%s/", k->archive.store_id),
+	ok = objects_list(k->objects, arena_printf(mem, "%s/", keeper_archive(k).store_id),
 			  &s->files, mem, &page, err);
 	if (!ok) {
 		keeper_report(k, "access", false, err, &k->place_error);

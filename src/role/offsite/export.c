@@ -99,7 +99,7 @@ bool keeper_export(struct keeper *k, const struct inspection *seen, struct objec
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct folder folder =
-		archive_folder(k->archive, ARCHIVE_CONTENT, &seen->view.cid, mem);
+		archive_folder(keeper_archive(k), ARCHIVE_CONTENT, &seen->view.cid, mem);
 	const size_t first = slice_hash(seen->stored.cid), n = seen->stored.n_copies;
 
 	err_set(err, ERR_UNAVAILABLE, "no node with a whole copy is up");

@@ -133,7 +133,7 @@ bool keeper_inspect(struct keeper *k, const struct cid *cid, struct arena *mem,
 	v->may_delete = holds_reason(&holds, WORK_RETENTION, v->now_us) == NOT_HELD;
 	pthread_mutex_lock(&k->lock);
 	v->only_reads = *k->other_writer != '\0';
-	v->delays_deletions = keeper_has_doubts(k);
+	v->delays_deletions = keeper_deletion_hold(k) != NULL;
 	pthread_mutex_unlock(&k->lock);
 	out->plan = offsite_plan(v, mem);
 	pthread_mutex_lock(&k->lock);

@@ -80,7 +80,9 @@ struct writer {
 
 struct keeper {
 	struct keeper_options options;
-	struct archive archive;
+	struct objects *objects;
+	const char *_Atomic folder; /* the store's id or, from a move on, `inherited_folder` */
+	char inherited_folder[STORE_ID_TEXT_LEN + 1];
 	struct objects *probes; /* the same place, for calls that are to report an outage at once */
 	atomic_bool is_idle;    /* it does not have the lease */
 	struct lead lead;
@@ -92,7 +94,10 @@ struct keeper {
 	pthread_mutex_t lock; /* of what follows; it is never held during a call */
 	bool is_counted;      /* the tally agrees with the records */
 	bool is_probed;       /* since it got the lease */
-	uint32_t place;       /* a hash of the URL and the marker, as last seen */
+	unsigned n_scan_orders,
+		n_probed_orders; /* an order may come with another folder, so a probe precedes all work */
+	const char *move_hold; /* what deletions wait for after a move; NULL: nothing */
+	uint32_t place;        /* a hash of the URL and the marker, as last seen */
 	struct offsite_status
 		status; /* only the members that are not derived when it is published */
 	struct offsite_tally tally;
@@ -123,11 +128,28 @@ static inline int64_t keeper_wall_us(const struct keeper *k)
 	return clock_wall_us(k->options.docs.clock);
 }
 
+/* The place of its files. */
+static inline struct archive keeper_archive(const struct keeper *k)
+{
+	return (struct archive){ .objects = k->objects, .store_id = k->folder };
+}
+
 /* Whether deletions wait for a comparison.  The caller has the lock. */
 static inline bool keeper_has_doubts(const struct keeper *k)
 {
 	return k->n_resolved_doubts != k->n_doubts;
 }
+
+/* What deletions wait for, or NULL.  The caller has the lock. */
+static inline const char *keeper_deletion_hold(const struct keeper *k)
+{
+	return keeper_has_doubts(k) ? "a comparison of all files" : k->move_hold;
+}
+
+/* ---- probe.c ---- */
+
+/* Finds the folder, and looks at the marker and the mark.  A failure of the place is reported, and is none of this call. */
+bool keeper_probe(struct keeper *k, struct err *err) MUST_CHECK;
 
 /* ---- writer.c ---- */
 
@@ -220,6 +242,9 @@ bool keeper_doubts(const struct keeper *k, struct slice cid, const struct offsit
 void keeper_drop_comparison(struct keeper *k);
 
 /* ---- sample.c, scan.c and upkeep.c ---- */
+
+/* Starts a scan, in place of any that runs.  The caller has the lock. */
+void keeper_begin_scan(struct keeper *k);
 
 /* The next records, by CID, which the caller releases. */
 bool keeper_next_records(struct keeper *k, struct record_cursor *cursor, size_t limit, json_t **out,

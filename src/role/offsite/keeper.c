@@ -21,7 +21,7 @@ bool keeper_new(const struct keeper_options *options, struct keeper **out, struc
 	k->options = *options;
 	k->options.place.stopping = &k->is_idle;
 	k->is_idle = true;
-	k->archive.store_id = store_id(options->docs.store);
+	k->folder = store_id(options->docs.store);
 	rand_init_system(&rand);
 	(void)snprintf(k->lead.holder, sizeof(k->lead.holder), "%s", hex_random(&rand, 16, mem));
 	work_queue_init(&k->queue, QUEUE_MAX, OFFSITE_THREADS - 1);
@@ -32,7 +32,7 @@ bool keeper_new(const struct keeper_options *options, struct keeper **out, struc
 	probes.stopping = options->place.stopping;
 	k->options.place.may_write = keeper_may_write;
 	k->options.place.may_write_ctx = k;
-	if (!objects_open(&k->options.place, &k->archive.objects, err) ||
+	if (!objects_open(&k->options.place, &k->objects, err) ||
 	    !objects_open(&probes, &k->probes, err)) {
 		keeper_free(k);
 		return false;
@@ -49,7 +49,7 @@ void keeper_free(struct keeper *k)
 	surplus_begin(&k->scan.surplus, 0);
 	buf_free(&k->scan.pins);
 	buf_free(&k->lead.published);
-	objects_close(k->archive.objects);
+	objects_close(k->objects);
 	objects_close(k->probes);
 	tally_free(&k->tally);
 	map_free(&k->hints);
@@ -206,7 +206,8 @@ static void run_job(struct keeper *k, struct work *job, unsigned flags)
 
 static bool is_usable(const struct keeper *k)
 {
-	return k->is_probed && k->place_error.code == ERR_NONE;
+	return k->is_probed && k->n_probed_orders == k->n_scan_orders &&
+	       k->place_error.code == ERR_NONE;
 }
 
 void keeper_work(struct keeper *k, int64_t *due_us)

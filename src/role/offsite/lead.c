@@ -21,6 +21,7 @@ static bool take_over(struct keeper *k, struct arena *mem, struct err *err)
 					     .mark_serial = was.mark_serial,
 					     .started_at = was.started_at,
 					     .url_hash = was.url_hash,
+					     .folder_hash = was.folder_hash,
 					     .listed_stamp = was.listed_stamp,
 					     .check_scope = was.check_scope };
 	k->is_counted = k->is_probed = false;
@@ -128,11 +129,12 @@ static bool take_order(void *keeper, struct doc_name name, const json_t *body, b
 	if (order.action == ORDER_BACKUP) /* upkeep.c reads it */
 		return true;
 	pthread_mutex_lock(&k->lock);
+	k->n_scan_orders += order.action == ORDER_SCAN;
 	if (order.action == ORDER_SCAN)
-		k->wants_scan = true;
+		k->wants_scan = k->status.is_searching = true;
 	else if (order.action == ORDER_SYNC)
 		is_new = begin_sync(k, order);
-	else if (order.action == ORDER_REMOVE && (keeper_has_doubts(k) || *k->other_writer))
+	else if (order.action == ORDER_REMOVE && (keeper_deletion_hold(k) || *k->other_writer))
 		is_new = false;
 	else
 		is_new = cid_parse(name.key, &cid, NULL, err) && queue_order(k, &cid);
@@ -190,7 +192,8 @@ static struct offsite_status current_status(const struct keeper *k, struct arena
 				       k->mark_error.text);
 	else
 		s.error = arena_printf(mem, "%s", k->place_error.text);
-	s.delays_deletions = keeper_has_doubts(k);
+	s.delays_deletions = keeper_deletion_hold(k) != NULL;
+	s.deletions_wait_for = s.delays_deletions ? keeper_deletion_hold(k) : "";
 	s.backup_error = arena_printf(mem, "%s", k->backup_error.text);
 	return s;
 }
@@ -277,15 +280,19 @@ static bool report(struct keeper *k, struct arena *mem, struct err *err)
 bool keeper_lead(struct keeper *k, int64_t *due_us, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	int64_t until_us;
 
 	if (!hold_lease(k, mem, err))
 		return false;
 	*due_us = k->is_idle ? k->lead.renew_us : keeper_mono_us(k) + POLL_US;
 	if (k->is_idle)
 		return true;
-	while (keeper_mono_us(k) < *due_us && take_hint(k, mem))
+	/* The order that announces a move precedes the hints of its pins. */
+	if (!documents_walk(&k->options.docs, offsite_order_name(SLICE_LIT("")), take_order, k,
+			    err))
+		return false;
+	until_us = keeper_mono_us(k) + POLL_US;
+	while (keeper_mono_us(k) < until_us && take_hint(k, mem))
 		continue;
-	return documents_walk(&k->options.docs, offsite_order_name(SLICE_LIT("")), take_order, k,
-			      err) &&
-	       report(k, mem, err);
+	return report(k, mem, err);
 }

@@ -19,6 +19,15 @@ static bool is_foreign(const struct mark_watch *watch, const struct mark_view *v
 	return v->found.epoch != v->epoch || is_ahead(watch, v);
 }
 
+/* The source of a move hands its mark over, unless it has run again since. */
+static bool is_handed_over(const struct mark_view *v)
+{
+	if (v->source.serial == 0 || v->known_serial > 0)
+		return false;
+	return v->found.epoch == v->source.epoch &&
+	       v->found.serial <= v->source.serial + UNRECORDED_MAX;
+}
+
 static bool is_renewal_due(const struct mark_view *v, int64_t still_us)
 {
 	if (!v->has_lease)
@@ -43,7 +52,10 @@ static struct mark_step decide(struct mark_watch *watch, const struct mark_view 
 	watch->serial = v->found.serial;
 	still_us = v->now_us - watch->changed_us;
 	if (watch->is_yielding) {
-		step.doubts_files = v->has_lease && (v->takes_over || still_us >= MARK_LAPSE_US);
+		const bool may_take =
+			v->takes_over || is_handed_over(v) || still_us >= MARK_LAPSE_US;
+
+		step.doubts_files = v->has_lease && may_take;
 		step.action = step.doubts_files ? MARK_WRITE : MARK_YIELD;
 		return step;
 	}

@@ -94,6 +94,24 @@ static void a_disk_image_yields_but_a_server_that_has_crashed_does_not(void **st
 	assert_int_equal(look(&crashed, &mark, 22).action, MARK_YIELD);
 }
 
+static void a_move_takes_the_mark_once_and_not_from_a_source_that_runs(void **state UNUSED)
+{
+	const struct server fresh = {
+		.view = { .epoch = 7, .source = { .serial = 5 }, .has_lease = true }
+	};
+	struct server target = fresh, rehearsal = fresh;
+	struct server source = { .view = { .known_serial = 5, .has_lease = true } };
+	struct writer_mark mark = { .serial = 5 };
+
+	assert_int_equal(look(&rehearsal, &(struct writer_mark){ .serial = 9 }, 0).action,
+			 MARK_YIELD);
+	assert_true(look(&target, &mark, 0).doubts_files);
+	assert_int_equal(look(&source, &mark, 1).action, MARK_YIELD);
+	source.view.takes_over = true;
+	assert_int_equal(look(&source, &mark, 1).action, MARK_WRITE);
+	assert_int_equal(look(&target, &mark, 2).action, MARK_YIELD);
+}
+
 /* The holder of the lease may be of a release that knows no mark. */
 static void a_rehearsal_never_takes_over_while_any_server_of_production_runs(void **state UNUSED)
 {
@@ -124,6 +142,7 @@ int main(void)
 		cmocka_unit_test(an_outage_of_the_bucket_is_no_standstill),
 		cmocka_unit_test(an_older_mark_is_doubted_once_even_if_it_cannot_be_renewed),
 		cmocka_unit_test(a_disk_image_yields_but_a_server_that_has_crashed_does_not),
+		cmocka_unit_test(a_move_takes_the_mark_once_and_not_from_a_source_that_runs),
 		cmocka_unit_test(a_rehearsal_never_takes_over_while_any_server_of_production_runs),
 	};
 

@@ -154,7 +154,7 @@ bool keeper_explain_orphans(struct keeper *k, const struct inspection *seen, str
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct index_entries index;
 
-	if (!archive_read_entries(k->archive, &seen->view.cid, mem, &index, err))
+	if (!archive_read_entries(keeper_archive(k), &seen->view.cid, mem, &index, err))
 		return false;
 	for (size_t i = 0; i < seen->plan.n_orphans; i++) {
 		const struct offsite_pin *orphan = &seen->plan.orphans[i];

@@ -38,8 +38,8 @@ static bool read_cid(struct keeper *k, const struct cid *cid, const json_t *body
 		return true;
 	if (!deny_find(k->options.docs.store, cid, mem, &denied, err))
 		return false;
-	if (!archive_survey(k->archive, cid, denied ? 0 : share, mem, &found, err) ||
-	    !archive_read_entries(k->archive, cid, mem, &index, err))
+	if (!archive_survey(keeper_archive(k), cid, denied ? 0 : share, mem, &found, err) ||
+	    !archive_read_entries(keeper_archive(k), cid, mem, &index, err))
 		return false;
 	for (size_t i = 0; i < record.n_pins; i++)
 		n_indexed += record.pins[i].indexed != 0;

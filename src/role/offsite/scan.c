@@ -8,10 +8,8 @@
 #include <stdlib.h>
 
 #include "role/offsite/internal.h"
-#include "service/recovery.h"
 
 #define SCOPES_AT_ONCE 64
-#define PROBE_US       US_PER_MIN
 #define REST_MIN_US    US_PER_H
 
 static void skip_empty_scopes(struct keeper *k, struct record_cursor *cursor, struct arena *mem)
@@ -86,8 +84,7 @@ static bool count_records(struct keeper *k, struct err *err)
 	return ok;
 }
 
-/* The caller has the lock. */
-static void begin_scan(struct keeper *k)
+void keeper_begin_scan(struct keeper *k)
 {
 	struct scan *s = &k->scan;
 	const bool was_comparing = s->phase == SCAN_FILES || s->census.cells;
@@ -102,56 +99,6 @@ static void begin_scan(struct keeper *k)
 	keeper_drop_comparison(k);
 	k->status.is_searching |= k->wants_scan;
 	k->wants_scan = k->wants_comparison = false;
-}
-
-static void use_place(struct keeper *k, uint32_t url_hash, uint32_t marker, uint64_t epoch)
-{
-	struct scan *s = &k->scan;
-
-	pthread_mutex_lock(&k->lock);
-	if (k->status.url_hash != url_hash) {
-		k->status.url_hash = url_hash;
-		k->status.started_at = k->status.checked_at = keeper_wall_us(k);
-		k->status.backup_at = 0;
-		k->status.mark_serial = 0;
-	}
-	k->place = url_hash ^ marker;
-	if (s->stamp != keeper_stamp(k->place, epoch)) {
-		s->stamp = keeper_stamp(k->place, epoch);
-		s->backup_day = 0;
-		k->wants_scan = true;
-		begin_scan(k);
-	}
-	pthread_mutex_unlock(&k->lock);
-}
-
-static bool probe(struct keeper *k, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const uint32_t url_hash = slice_hash(slice_str(k->options.place.url));
-	struct holds holds;
-	bool was_used, ok;
-	uint32_t marker;
-	struct err why;
-
-	if (!recovery_read(&k->options.docs, mem, &holds, err))
-		return false;
-	pthread_mutex_lock(&k->lock);
-	was_used = k->status.url_hash == url_hash;
-	pthread_mutex_unlock(&k->lock);
-	ok = objects_identify(k->probes, was_used, &marker, &why);
-	if (ok)
-		use_place(k, url_hash, marker, holds.epoch);
-	ok = ok && keeper_tend_mark(k, k->scan.mark_need, &why);
-	if (ok || !objects_are_pausing(k->probes))
-		k->scan.mark_need = MARK_TO_READ;
-	keeper_report(k, "access", ok, &why, &k->place_error);
-	pthread_mutex_lock(&k->lock);
-	k->is_probed = true;
-	pthread_mutex_unlock(&k->lock);
-	k->scan.probe_due_us = keeper_mono_us(k) + (ok ? PROBE_US : PROBE_AGAIN_US);
-	k->options.wake(k->options.ctx);
-	return true;
 }
 
 struct cid_page {
@@ -285,14 +232,14 @@ static enum scan_task next_task(struct keeper *k, int64_t now_us)
 	if (k->sync == SYNC_ASKED) {
 		k->sync = SYNC_SCANNING;
 		k->wants_comparison = true;
-		begin_scan(k);
+		keeper_begin_scan(k);
 		s->mark_need = k->sync_takes_over ? MARK_TO_TAKE : MARK_TO_RENEW;
 		return TASK_PROBE;
 	}
 	if (!k->is_probed &&
 	    s->phase != SCAN_RESTING) /* it has skipped CIDs while it had no lease */
-		begin_scan(k);
-	if (now_us >= s->probe_due_us || !k->is_probed)
+		keeper_begin_scan(k);
+	if (now_us >= s->probe_due_us || !k->is_probed || k->n_probed_orders != k->n_scan_orders)
 		return TASK_PROBE;
 	if (!k->is_counted)
 		return k->n_working == 0 ? TASK_COUNT : TASK_WAIT;
@@ -302,7 +249,7 @@ static enum scan_task next_task(struct keeper *k, int64_t now_us)
 		return TASK_WAIT;
 	}
 	if (s->phase == SCAN_RESTING ? is_scan_due(k, now_us) : s->n_doubts != k->n_doubts)
-		begin_scan(k);
+		keeper_begin_scan(k);
 	if (work_queue_is_full(&k->queue))
 		s->due_us = now_us + US_PER_S;
 	if (now_us >= s->due_us)
@@ -322,7 +269,7 @@ bool keeper_scan(struct keeper *k, int64_t *due_us, struct err *err)
 	task = k->is_idle ? TASK_WAIT : next_task(k, *due_us);
 	pthread_mutex_unlock(&k->lock);
 	if (task == TASK_PROBE)
-		return probe(k, err);
+		return keeper_probe(k, err);
 	if (task == TASK_COUNT)
 		return count_records(k, err);
 	if (task == TASK_PAGE)

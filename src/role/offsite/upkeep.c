@@ -17,14 +17,14 @@ static bool delete_old_backups(struct keeper *k, struct arena *mem, struct err *
 	enum hold hold;
 
 	if (!recovery_hold(&k->options.docs, WORK_RETENTION, &hold, err) ||
-	    !sealed_list(k->archive, mem, &list, err))
+	    !sealed_list(keeper_archive(k), mem, &list, err))
 		return false;
 	for (size_t i = 0; hold == NOT_HELD && i < list.n; i++) {
 		if (sealed_is_kept(list, i))
 			continue;
 		if (!keeper_may_delete(k, err))
 			return err->code == ERR_CANCELED; /* the next backup deletes it */
-		if (!objects_delete_all(k->archive.objects, list.at[i].folder.path, err))
+		if (!objects_delete_all(k->objects, list.at[i].folder.path, err))
 			return false;
 	}
 	return true;
@@ -37,13 +37,13 @@ static bool send_backup(struct keeper *k, bool is_forced, int64_t now_us, struct
 	const struct keeper_options *o = &k->options;
 	struct sealed_backups list;
 
-	if (!sealed_list(k->archive, mem, &list, err))
+	if (!sealed_list(keeper_archive(k), mem, &list, err))
 		return false;
 	if (!is_forced && sealed_is_current(list, o->backup_key, now_us))
 		return true;
 	if (!backup_sender_new(o->docs.store, o->store_dir, BACKUP_FOR_OFFSITE, &sender, err))
 		return false;
-	if (!sealed_write(k->archive, list, o->backup_key, now_us, sender,
+	if (!sealed_write(keeper_archive(k), list, o->backup_key, now_us, sender,
 			  (struct byte_sink){ .put = pace, .ctx = k }, err)) {
 		(void)delete_old_backups(k, mem,
 					 &(struct err){ 0 }); /* the unfinished one takes room */

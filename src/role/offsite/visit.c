@@ -101,8 +101,8 @@ static bool survey(struct visit *v, bool reads_all, struct err *err)
 	struct index_entries index;
 
 	reads_all |= record.files == FILES_DAMAGED;
-	if (!archive_survey(k->archive, v->cid, reads_all, v->mem, &found, err) ||
-	    !archive_read_entries(k->archive, v->cid, v->mem, &index, err))
+	if (!archive_survey(keeper_archive(k), v->cid, reads_all, v->mem, &found, err) ||
+	    !archive_read_entries(keeper_archive(k), v->cid, v->mem, &index, err))
 		return false;
 	record.files = files_found(v, &found, &index);
 	record = offsite_with_index(record, index.at, index.n, v->mem);
@@ -169,7 +169,8 @@ static bool delete_expired(struct visit *v, struct err *err)
 	if (plan->n_expired > 0 && !keeper_may_delete(v->keeper, err))
 		return false;
 	for (size_t i = 0; i < plan->n_expired; i++)
-		if (!archive_delete_entry(v->keeper->archive, v->cid, &plan->expired[i], err))
+		if (!archive_delete_entry(keeper_archive(v->keeper), v->cid, &plan->expired[i],
+					  err))
 			return false;
 	return true;
 }
@@ -182,7 +183,7 @@ static bool confirm_entries(struct visit *v, struct err *err)
 
 	if (!(v->job_flags & JOB_DIFFERS) || plan->n_entries == 0)
 		return true;
-	if (!archive_read_entries(v->keeper->archive, v->cid, v->mem, &index, err))
+	if (!archive_read_entries(keeper_archive(v->keeper), v->cid, v->mem, &index, err))
 		return false;
 	for (size_t i = 0; i < plan->n_entries; i++) {
 		bool is_there = !offsite_record_pin(&plan->record, &plan->entries[i].id);
@@ -206,7 +207,7 @@ static bool write_index(struct visit *v, struct err *err)
 
 		if (!pin) /* it has expired at once */
 			continue;
-		if (!archive_put_entry(v->keeper->archive, &plan->entries[i], err))
+		if (!archive_put_entry(keeper_archive(v->keeper), &plan->entries[i], err))
 			return false;
 		pin->indexed = index_fingerprint(&plan->entries[i]);
 		pin->listed = plan->entries[i].listed;
@@ -240,7 +241,8 @@ static bool delete_files(struct visit *v, bool is_ordered, struct err *err)
 	    (wants_backup && !keeper_order_backup(k, is_ordered, err)))
 		return false;
 	if (!save_as_partial(v, v->seen.plan.record, err) ||
-	    !archive_delete(k->archive, v->cid, err) || !save(v, (struct offsite_record){ 0 }, err))
+	    !archive_delete(keeper_archive(k), v->cid, err) ||
+	    !save(v, (struct offsite_record){ 0 }, err))
 		return false;
 	log_info("deleted the off-site copy of %s", v->text);
 	pthread_mutex_lock(&k->lock);

@@ -4,19 +4,20 @@
 
 #include "base/log.h"
 #include "role/offsite/internal.h"
+#include "service/offsite_folder.h"
 #include "service/recovery.h"
 
 #define MARK_SUBJECT "mark of the writer"
 #define READ_US      US_PER_MIN
 #define TRUST_US     (3 * US_PER_MIN) /* in a reading; it is far below MARK_LAPSE_US */
 
-static const char *mark_key(const struct keeper *k, struct arena *mem)
+static const char *mark_key(const struct offsite_folder *folder, struct arena *mem)
 {
-	return arena_printf(mem, "%s/" WRITER_MARK, k->archive.store_id);
+	return arena_printf(mem, "%s/" WRITER_MARK, folder->name);
 }
 
-static bool read_view(struct keeper *k, enum mark_need need, struct arena *mem,
-		      struct mark_view *out, struct err *err)
+static bool read_view(struct keeper *k, const struct offsite_folder *folder, enum mark_need need,
+		      struct arena *mem, struct mark_view *out, struct err *err)
 {
 	CLEANUP(buf_free) struct buf text = { 0 };
 	struct holds holds;
@@ -27,12 +28,14 @@ static bool read_view(struct keeper *k, enum mark_need need, struct arena *mem,
 				   .takes_over = need == MARK_TO_TAKE };
 	if (!recovery_read(&k->options.docs, mem, &holds, err))
 		return false;
-	if (!objects_get(k->probes, mark_key(k, mem), &text, &(bool){ false }, err) &&
+	if (!objects_get(k->probes, mark_key(folder, mem), &text, &(bool){ false }, err) &&
 	    err->code != ERR_CORRUPT)
 		return false;
 	if (!writer_mark_decode(buf_slice(&text), mem, &out->found, err))
 		out->found = (struct writer_mark){ .host = "an unknown host" };
-	out->epoch = holds.epoch;
+	out->epoch = offsite_writer_id(k->options.docs.store, folder, holds.epoch);
+	out->source = (struct writer_mark){ .epoch = folder->source_writer,
+					    .serial = folder->source_serial };
 	pthread_mutex_lock(&k->lock);
 	out->known_serial = k->status.mark_serial;
 	out->has_news = need != MARK_TO_READ &&
@@ -43,23 +46,25 @@ static bool read_view(struct keeper *k, enum mark_need need, struct arena *mem,
 }
 
 /* A mark that the bucket drops would look newly missing each minute, and no comparison would end. */
-static bool put_mark(struct keeper *k, const struct writer_mark *mark, bool was_missing,
-		     struct arena *mem, struct err *err)
+static bool put_mark(struct keeper *k, const struct offsite_folder *folder,
+		     const struct writer_mark *mark, bool was_missing, struct arena *mem,
+		     struct err *err)
 {
 	CLEANUP(buf_free) struct buf text = { 0 };
 	bool is_there = true;
 
-	if (!objects_put(k->probes, mark_key(k, mem), writer_mark_encode(mark, mem), NULL, err))
+	if (!objects_put(k->probes, mark_key(folder, mem), writer_mark_encode(mark, mem), NULL,
+			 err))
 		return false;
-	if (was_missing && !objects_get(k->probes, mark_key(k, mem), &text, &is_there, err))
+	if (was_missing && !objects_get(k->probes, mark_key(folder, mem), &text, &is_there, err))
 		return false;
 	return is_there || err_set(err, ERR_UNAVAILABLE,
 				   "the bucket accepted " WRITER_MARK ", but does not have it");
 }
 
 /* The mark carries the doubt until a comparison has ended, through a restart and to another server. */
-static bool write_mark(struct keeper *k, const struct mark_view *view, struct mark_step step,
-		       struct arena *mem)
+static bool write_mark(struct keeper *k, const struct offsite_folder *folder,
+		       const struct mark_view *view, struct mark_step step, struct arena *mem)
 {
 	char host[256] = "";
 	struct writer_mark mark = { .epoch = view->epoch, .serial = step.serial, .host = host };
@@ -73,7 +78,7 @@ static bool write_mark(struct keeper *k, const struct mark_view *view, struct ma
 		(view->has_lease ? keeper_has_doubts(k) : view->found.needs_comparison);
 	pthread_mutex_unlock(&k->lock);
 	k->has_written = false;
-	ok = put_mark(k, &mark, view->found.serial == 0, mem, &why);
+	ok = put_mark(k, folder, &mark, view->found.serial == 0, mem, &why);
 	if (view->has_lease || ok)
 		keeper_report(k, MARK_SUBJECT, ok, &why, &k->mark_error);
 	if (ok)
@@ -100,11 +105,16 @@ static void note_other_writer(struct keeper *k, const char *host)
 static bool tend_mark(struct keeper *k, enum mark_need need, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct offsite_folder folder;
 	struct mark_view view;
 	struct mark_step step;
 	bool is_written, is_own;
 
-	if (!read_view(k, need, mem, &view, err)) {
+	if (!offsite_folder_read(&k->options.docs, mem, &folder, err))
+		return false;
+	if (folder.is_arriving)
+		return err_set(err, ERR_CANCELED, "a move into this store has not ended");
+	if (!read_view(k, &folder, need, mem, &view, err)) {
 		mark_note_failure(&k->writer.watch, keeper_mono_us(k));
 		return false;
 	}
@@ -113,7 +123,7 @@ static bool tend_mark(struct keeper *k, enum mark_need need, struct err *err)
 		k->writer.watch.has_seen &= k->writer.watch.is_yielding;
 	k->writer.had_lease = view.has_lease;
 	step = mark_decide(&k->writer.watch, &view);
-	is_written = step.action == MARK_WRITE && write_mark(k, &view, step, mem);
+	is_written = step.action == MARK_WRITE && write_mark(k, &folder, &view, step, mem);
 	if (step.action != MARK_WRITE && need != MARK_TO_READ)
 		keeper_report(k, MARK_SUBJECT, true, &(struct err){ 0 }, &k->mark_error);
 	is_own = !k->writer.watch.is_yielding;
@@ -173,13 +183,12 @@ bool keeper_may_write(void *keeper, struct err *err)
 
 bool keeper_may_delete(struct keeper *k, struct err *err)
 {
-	bool has_doubts;
+	const char *hold;
 
 	if (!keeper_tend_mark(k, MARK_TO_READ, err))
 		return false;
 	pthread_mutex_lock(&k->lock);
-	has_doubts = keeper_has_doubts(k) || *k->other_writer;
+	hold = *k->other_writer ? "the other installation to stop" : keeper_deletion_hold(k);
 	pthread_mutex_unlock(&k->lock);
-	return !has_doubts ||
-	       err_set(err, ERR_CANCELED, "deletions wait for a comparison of all files");
+	return !hold || err_set(err, ERR_CANCELED, "deletions wait for %s", hold);
 }

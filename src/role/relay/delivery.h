@@ -17,7 +17,7 @@ struct relay_options {
 	struct bus *bus;
 	struct shard_source shards;
 	struct gateways *gateways;
-	struct archive archive;
+	struct objects *offsite;
 	bool joins_nodes; /* peer.relay */
 	uint64_t default_quota;
 	const atomic_bool *stopping;

@@ -3,6 +3,7 @@
 #include "content/root_pin.h"
 #include "role/relay/gateway_fetch.h"
 #include "service/allowance.h"
+#include "service/offsite_folder.h"
 #include "service/offsite_state.h"
 #include "service/origin_status.h"
 
@@ -61,7 +62,7 @@ static bool find_sources(const struct delivery *d, const struct cid_view *view, 
 	*out = (struct sources){ .demand = relay_demand_of(view, mem) };
 	if (out->demand.has_tenant)
 		out->configured = gateways_configured(o->gateways, &out->n_configured);
-	if (!o->archive.objects)
+	if (!o->offsite)
 		return true;
 	if (!offsite_record_read(&o->docs, &d->cid, mem, &record, err))
 		return false;
@@ -89,11 +90,16 @@ static bool set_limits(struct intake *in, struct err *err)
 
 static bool read_archive(struct intake *in, struct err *why)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct delivery *d = in->delivery;
+	struct offsite_folder folder;
 	struct err err;
 
-	if (archive_read(d->options->archive, &d->cid, in->mode,
-			 (struct block_sink){ .put = intake_put, .ctx = in }, &err))
+	if (!offsite_folder_read(&d->options->docs, mem, &folder, why))
+		return false;
+	if (archive_read(
+		    (struct archive){ .objects = d->options->offsite, .store_id = folder.name },
+		    &d->cid, in->mode, (struct block_sink){ .put = intake_put, .ctx = in }, &err))
 		return true;
 	if (in->failure.code != ERR_NONE || err.code == ERR_INVALID)
 		return false;

@@ -86,7 +86,7 @@ void copy_relay_add(struct copy_relay *r, uint32_t target, struct slice cid,
 {
 	if (demand->owners.n == 0)
 		return;
-	if (target > 0 || r->options->archive.objects)
+	if (target > 0 || r->options->offsite)
 		enqueue(r, &r->copies, target, cid, demand);
 	if (target == 0 && (demand->n_gateways > 0 || has_configured_gateway(r->options)))
 		enqueue(r, &r->fetches, target, cid, demand);
@@ -96,7 +96,7 @@ void copy_relay_hint(struct copy_relay *r, struct slice cid, const struct wanted
 		     size_t n)
 {
 	CLEANUP(arena_free) struct arena *mem = NULL;
-	bool may_have_source = has_configured_gateway(r->options) || r->options->archive.objects;
+	bool may_have_source = has_configured_gateway(r->options) || r->options->offsite;
 	struct relay_demand demand;
 
 	for (size_t i = 0; i < n; i++)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "auth/jwt.h"
+#include "service/access/link_keys.h"
 #include "service/access/revocations.h"
 
 #define LINK_US (300 * US_PER_S)
@@ -314,7 +315,10 @@ bool session_unseal(struct access *access, const char *purpose, struct slice tok
 	*claims = NULL;
 	assert(grace_us <= SESSION_GRACE_MAX_US);
 	*out = (struct authentication){ .refused = "the link is malformed, expired or revoked" };
-	if (!unseal(&key, token, mem, &text))
+	if (!unseal(&key, token, mem, &text) &&
+	    !link_keys_unseal(&access->docs, purpose, token, mem, &text, err))
+		return false;
+	if (!text.ptr)
 		return true;
 	body = json_loadb((const char *)text.ptr, text.len, 0, NULL);
 	json_object_set_new(body, "hash", json_sprintf("%0*d", 2 * DIGEST_LEN, 0));

@@ -1,6 +1,7 @@
 #include "service/access/upload_links.h"
 
-#define PURPOSE  "upload link"
+#include "service/access/link_keys.h"
+
 #define ID_BYTES 12
 #define GRACE_US US_PER_DAY /* for an upload that has started in time */
 
@@ -18,9 +19,9 @@ bool upload_link_create(struct access *access, const struct principal *who,
 	const char *id = hex_random(access->options.rand, ID_BYTES, mem);
 	CLEANUP(json_decref) json_t *claims = json_string(id);
 
-	*out = (struct upload_link_token){
-		.text = session_seal(access, PURPOSE, who, origin, claims, mem), .id = slice_str(id)
-	};
+	*out = (struct upload_link_token){ .text = session_seal(access, UPLOAD_LINK_PURPOSE, who,
+								origin, claims, mem),
+					   .id = slice_str(id) };
 	return documents_put_record(&access->docs, name_of(out->id), link,
 				    link->expires_at + GRACE_US, err);
 }
@@ -30,7 +31,7 @@ bool upload_link_identify(struct access *access, struct slice token, struct aren
 {
 	CLEANUP(json_decref) json_t *claims = NULL;
 
-	if (!session_unseal(access, PURPOSE, token, 0, mem, out, &claims, err))
+	if (!session_unseal(access, UPLOAD_LINK_PURPOSE, token, 0, mem, out, &claims, err))
 		return false;
 	*id = arena_copy(mem, json_slice(claims));
 	return true;

@@ -1,11 +1,10 @@
 /* /v1/pins/{id}/content, stat, entries, missing and links, and /v1/downloads. */
 #include "role/api/download_reply.h"
 #include "role/api/settings.h"
+#include "service/access/link_keys.h"
 #include "service/access/sessions.h"
 
-#define LINK_PURPOSE "download link"
 #define LINK_US      (5 * US_PER_MIN)
-#define LINK_MAX_US  US_PER_H
 #define LINK_SKEW_US US_PER_MIN /* between the clocks of servers */
 
 /* The parameters of format=walk. */
@@ -129,7 +128,7 @@ static bool plan_link(struct call *c, const struct link_input *in, struct link *
 	if (!download_ask_set(&ask, in->path, in->format, c->mem, err) ||
 	    (in->ttl.ptr && !v1_read_duration(in->ttl, "ttl", &ttl_us, err)))
 		return false;
-	if (ttl_us <= 0 || ttl_us > LINK_MAX_US)
+	if (ttl_us <= 0 || ttl_us > DOWNLOAD_LINK_MAX_US)
 		return err_set(err, ERR_INVALID, "ttl must be above 0 and at most 1h");
 	*out = (struct link){ c->owner, c->params[0], ask.path, in->format, now, now + ttl_us };
 	if (c->who.expires_at > 0 && c->who.expires_at < out->expires_at)
@@ -168,8 +167,8 @@ bool v1_create_download_link(struct call *c, struct err *err)
 	json_begin_object(&w);
 	json_key_cstr(&w, "path",
 		      arena_printf(c->mem, "/v1/downloads/%s",
-				   session_seal(c->api->options.access, LINK_PURPOSE, &c->who,
-						&origin, claims, c->mem)));
+				   session_seal(c->api->options.access, DOWNLOAD_LINK_PURPOSE,
+						&c->who, &origin, claims, c->mem)));
 	json_key_time(&w, "expires", link.expires_at);
 	json_end_object(&w);
 	return reply_json(c, 201);
@@ -193,8 +192,8 @@ static bool follow_link(struct call *c, struct err *err)
 	uint64_t given;
 	bool go;
 
-	if (!session_unseal(c->api->options.access, LINK_PURPOSE, c->params[0], 0, c->mem, &auth,
-			    &claims, err) ||
+	if (!session_unseal(c->api->options.access, DOWNLOAD_LINK_PURPOSE, c->params[0], 0, c->mem,
+			    &auth, &claims, err) ||
 	    (claims && !json_fields(claims, "", link_fields, ARRAY_LEN(link_fields),
 				    JSON_UNKNOWN_REFUSED, &link, &given, err)))
 		return false;

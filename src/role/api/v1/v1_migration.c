@@ -9,6 +9,7 @@
 #include "role/api/call.h"
 #include "role/api/v1/v1_recovery.h"
 #include "service/adoption.h"
+#include "service/offsite_state.h"
 #include "service/pins/gateway_default.h"
 
 struct body {
@@ -319,6 +320,8 @@ bool v1_migration_finish(struct call *c, struct err *err)
 	struct shards_retired shards;
 
 	if (!shards_retire(o->store, o->pins, &shards, err) || !adoption_finish(o->store, err))
+		return false;
+	if (api_has_offsite(o) && !offsite_order(&o->access->docs, ORDER_SCAN, NULL, err))
 		return false;
 	order_log(c, "finish migration", "", "pending", "finished");
 	json_begin_object(&w);

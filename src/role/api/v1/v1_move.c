@@ -4,13 +4,13 @@
 #include "migrate/move_rows.h"
 #include "migrate/row_json.h"
 #include "migrate/wire.h"
+#include "offsite/archive.h"
+#include "service/offsite_folder.h"
 #include "service/recovery.h"
-
-#define STORE_ID_LEN 26
 
 struct body {
 	struct slice source, table;
-	const json_t *rows, *keys;
+	const json_t *rows, *keys, *offsite;
 	int64_t history, stage;
 	bool write, replace, pause_billing, restored;
 };
@@ -30,11 +30,26 @@ static struct json_doc *read_body(struct call *c, const struct json_field *field
 	if (!json_fields(json_root(doc), "", fields, n, JSON_UNKNOWN_REFUSED, body,
 			 &(uint64_t){ 0 }, &why))
 		reply_error(c, API_INVALID, why.text);
-	else if (body->source.len != STORE_ID_LEN)
+	else if (body->source.len != STORE_ID_TEXT_LEN)
 		reply_error(c, API_INVALID, "source must be the id of a store.");
 	else
 		return TAKE(doc);
 	return NULL;
+}
+
+static bool inherit_folder(struct call *c, const struct body *body, const struct move *move,
+			   struct err *err)
+{
+	struct offsite_folder source = { 0 };
+
+	if (!body->offsite || !body->write || !move->whole)
+		return true;
+	if (!fields_read(&(struct field_context){ .mem = c->mem }, offsite_folder_fields,
+			 body->offsite, &source, err) ||
+	    !archive_is_folder_name(source.name))
+		return err_set(err, ERR_INVALID, "offsite must name the folder of a store");
+	return offsite_folder_inherit(&c->api->options.access->docs, source,
+				      body->stage >= STAGE_COMPLETE, err);
 }
 
 bool v1_migration_source(struct call *c, struct err *err)
@@ -46,6 +61,7 @@ bool v1_migration_source(struct call *c, struct err *err)
 		{ "write", JSON_FLAG, AT(write) },
 		{ "pause_billing", JSON_FLAG, AT(pause_billing) },
 		{ "restored", JSON_FLAG, AT(restored) },
+		{ "offsite", JSON_MAP, AT(offsite) },
 	};
 	const struct documents *docs = &c->api->options.access->docs;
 	struct json_writer w = reply_writer(c);
@@ -67,6 +83,10 @@ bool v1_migration_source(struct call *c, struct err *err)
 	if (body.write && ((body.pause_billing && !recovery_pause_billing(docs, err)) ||
 			   (body.restored && !recovery_mark_restored(docs, 0, err))))
 		return false;
+	/* The folder comes first, because a move that is verified is not repeated. */
+	if (!move_find(docs->store, body.source, &move, err) ||
+	    !inherit_folder(c, &body, &move, err))
+		return false;
 	if ((body.write &&
 	     !move_advance(docs->store, body.source, (enum move_stage)body.stage, err)) ||
 	    !move_begin(docs, &(struct move_source){ body.source, (uint64_t)body.history },
@@ -76,6 +96,7 @@ bool v1_migration_source(struct call *c, struct err *err)
 	json_key_bool(&w, "whole", move.whole);
 	json_key_u64(&w, "stage", move.stage);
 	json_key_i64(&w, "started_us", move.started_at);
+	json_key_u64(&w, "protocol", MOVE_PROTOCOL);
 	json_end_object(&w);
 	return reply_json(c, 200);
 }

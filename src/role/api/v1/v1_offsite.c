@@ -1,7 +1,9 @@
 /* /v1/offsite: the status of the off-site copy, and orders for the server that writes it. */
 #include "model/time_text.h"
+#include "offsite/archive.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_billing.h"
+#include "service/offsite_folder.h"
 #include "service/offsite_state.h"
 #include "service/recovery.h"
 
@@ -9,7 +11,7 @@
 
 static bool is_off(struct call *c)
 {
-	return !c->api->options.offsite_url &&
+	return !api_has_offsite(&c->api->options) &&
 	       reply_error(c, API_CONFLICT,
 			   "There is no off-site copy, because offsite.url is not set.");
 }
@@ -32,6 +34,8 @@ static bool add_order(void *reply, struct doc_name name, const json_t *body, boo
 	*go_on = true;
 	if (!fields_read(&(struct field_context){ 0 }, offsite_order_fields, body, &order, err))
 		return false;
+	if (order.action == ORDER_SCAN)
+		json_object_set_new(reply, "scan_is_ordered", json_true());
 	if (order.action == ORDER_SYNC)
 		json_object_set_new(reply, "syncing", json_true());
 	if (order.action == ORDER_BACKUP && order.is_awaited)
@@ -54,7 +58,7 @@ bool v1_get_offsite(struct call *c, struct err *err)
 {
 	const struct api_options *o = &c->api->options;
 	CLEANUP(json_decref)
-	json_t *reply = json_pack("{ss* ss sb s[]}", "url", o->offsite_url, "backups",
+	json_t *reply = json_pack("{ss* ss sb s[]}", "url", o->offsite.url, "backups",
 				  backups_of(o), "syncing", false, "removing");
 	struct offsite_status status;
 
@@ -64,11 +68,13 @@ bool v1_get_offsite(struct call *c, struct err *err)
 	    !offsite_status_read(DOCS(c), c->mem, &status, err))
 		return false;
 	if (status.url_hash !=
-	    slice_hash(slice_str(o->offsite_url))) /* the rest describes an earlier URL */
+	    slice_hash(slice_str(o->offsite.url))) /* the rest describes an earlier URL */
 		status = (struct offsite_status){ .is_searching = true,
 						  .error = status.error,
 						  .backup_error = "",
-						  .other_writer = "" };
+						  .other_writer = "",
+						  .deletions_wait_for = "" };
+	status.is_searching |= json_object_del(reply, "scan_is_ordered") == 0;
 	fields_write(&(struct field_context){ .mem = c->mem, .hide = FIELD_PRIVATE },
 		     offsite_status_fields, &status, reply);
 	set_time(reply, "backlog_since", status.backlog_since);
@@ -140,31 +146,73 @@ static bool check_removal(struct call *c, const struct cid *cid, struct removal_
 	return true;
 }
 
+/* *why is NULL if files may be deleted now. */
+static bool find_refusal(struct call *c, const struct offsite_folder *folder, const char **why,
+			 struct err *err)
+{
+	struct offsite_status status;
+	bool awaits_finish;
+	enum hold hold;
+
+	if (!recovery_hold(DOCS(c), WORK_RETENTION, &hold, err) ||
+	    !offsite_status_read(DOCS(c), c->mem, &status, err) ||
+	    !offsite_folder_awaits_finish(DOCS(c), folder, &awaits_finish, err))
+		return false;
+	*why = NULL;
+	if (hold != NOT_HELD)
+		*why = "Nothing is deleted in restore mode, or while the clock is in doubt. Run "
+		       "`pinfold resume` first.";
+	else if (awaits_finish)
+		*why = "Nothing is deleted while you can still go back to the previous store. Run "
+		       "`pinfold migrate finish` first.";
+	else if (*status.other_writer)
+		*why = "Nothing is deleted while another installation writes the off-site copy.";
+	return true;
+}
+
+/* A failure must not keep the files of this store from being deleted. */
+static void write_other_folders(struct call *c, const struct offsite_folder *folder,
+				const struct cid *versions, size_t n, struct json_writer *w)
+{
+	CLEANUP(objects_close) struct objects *objects = NULL;
+	struct objects_options place = c->api->options.offsite;
+	struct object_page others = { 0 };
+	struct err why;
+	bool ok;
+
+	place.is_impatient = true;
+	ok = objects_open(&place, &objects, &why);
+	for (size_t i = 0; ok && i < n; i++)
+		ok = archive_find_elsewhere((struct archive){ .objects = objects,
+							      .store_id = folder->name },
+					    &versions[i], c->mem, &others, &why);
+	if (!ok)
+		json_key_cstr(w, "other_folders_error", why.text);
+	json_key(w, "other_folders");
+	json_begin_array(w);
+	for (size_t i = 0; i < others.n; i++)
+		json_cstr(w, others.at[i].name);
+	json_end_array(w);
+}
+
 /* A take-down means the content, so this covers both versions of the CID. */
 bool v1_remove_offsite(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
 	struct removal_check found = { 0 };
-	struct offsite_status status;
+	struct offsite_folder folder;
 	struct cid versions[2];
-	enum hold hold;
+	const char *refusal;
 	size_t n;
 
 	if (is_off(c))
 		return true;
 	if (!cid_parse(c->params[0], &versions[0], NULL, err) ||
-	    !recovery_hold(DOCS(c), WORK_RETENTION, &hold, err))
+	    !offsite_folder_read(DOCS(c), c->mem, &folder, err) ||
+	    !find_refusal(c, &folder, &refusal, err))
 		return false;
-	if (hold != NOT_HELD)
-		return reply_error(c, API_CONFLICT,
-				   "Nothing is deleted in restore mode, or while the clock is in "
-				   "doubt. Run `pinfold resume` first.");
-	if (!offsite_status_read(DOCS(c), c->mem, &status, err))
-		return false;
-	if (*status.other_writer)
-		return reply_error(
-			c, API_CONFLICT,
-			"Nothing is deleted while another installation writes the off-site copy.");
+	if (refusal)
+		return reply_error(c, API_CONFLICT, refusal);
 	n = cid_other_version(&versions[0], &versions[1]) ? 2 : 1;
 	for (size_t i = 0; i < n; i++)
 		if (!check_removal(c, &versions[i], &found, err))
@@ -180,6 +228,7 @@ bool v1_remove_offsite(struct call *c, struct err *err)
 	json_begin_object(&w);
 	json_key_cid(&w, cid_slice(&versions[0]), 0);
 	json_key_u64(&w, "bytes", found.bytes);
+	write_other_folders(c, &folder, versions, n, &w);
 	json_end_object(&w);
 	reply_when_durable(c, store_mark(c->api->options.store));
 	return reply_json(c, 202);

@@ -77,7 +77,8 @@ static bool write_owner(struct call *c, struct json_writer *w, const struct owne
 	int64_t max_traffic;
 	bool served, offsite = false;
 
-	if (c->api->options.offsite_url && !offsite_owner_is_on(DOCS(c), row->owner, &offsite, err))
+	if (api_has_offsite(&c->api->options) &&
+	    !offsite_owner_is_on(DOCS(c), row->owner, &offsite, err))
 		return false;
 	if (!published_owner(c->api->published, row->owner, &served, err) ||
 	    !traffic_meter_cap(c->api->options.traffic, row->owner, &max_traffic, err) ||
@@ -87,7 +88,7 @@ static bool write_owner(struct call *c, struct json_writer *w, const struct owne
 	json_key_str(w, "owner", row->owner);
 	json_key_bool(w, "disabled", row->disabled);
 	json_key_bool(w, "gateway", served);
-	if (c->api->options.offsite_url)
+	if (api_has_offsite(&c->api->options))
 		json_key_bool(w, "offsite", offsite);
 	if (row->rf_min)
 		settings_json_write(
@@ -262,7 +263,7 @@ static bool set_offsite(struct call *c, const json_t *changes, struct err *err)
 
 	if (on && !offsite_owner_set(DOCS(c), c->params[0], json_is_true(on), err))
 		return false;
-	if (!c->api->options.offsite_url)
+	if (!api_has_offsite(&c->api->options))
 		return true;
 	if (!offsite_status_read(DOCS(c), c->mem, &status, err))
 		return false;

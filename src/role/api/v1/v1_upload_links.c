@@ -10,10 +10,10 @@
 #include "role/api/settings.h"
 #include "role/api/upload_stream.h"
 #include "role/api/v1/v1_add.h"
+#include "service/access/link_keys.h"
 #include "service/access/upload_links.h"
 
 #define TTL_US         (15 * US_PER_MIN)
-#define TTL_MAX_US     (7 * US_PER_DAY)
 #define USES_MAX       1000000
 #define SIZE_MAX_BYTES ((int64_t)1 << 53)
 
@@ -69,7 +69,7 @@ static bool plan_link(const struct call *c, const struct link_input *in, struct 
 
 	if (in->ttl.ptr && !v1_read_duration(in->ttl, "ttl", &ttl_us, err))
 		return false;
-	if (ttl_us <= 0 || ttl_us > TTL_MAX_US)
+	if (ttl_us <= 0 || ttl_us > UPLOAD_LINK_MAX_US)
 		return err_set(err, ERR_INVALID, "ttl must be above 0 and at most 7d");
 	if (in->max_size > max)
 		return err_set(err, ERR_INVALID,
