@@ -2,7 +2,8 @@
 
 #include "base/attr.h"
 
-void copy_counts_add(struct copy_counts *counts, const struct copy *copies, size_t n, int times)
+static void copy_counts_add(struct copy_counts *counts, const struct copy *copies, size_t n,
+			    struct removed_peers removed, int times)
 {
 	for (size_t i = 0; i < n; i++) {
 		bool settled = copy_settled(&copies[i]);
@@ -11,7 +12,9 @@ void copy_counts_add(struct copy_counts *counts, const struct copy *copies, size
 		counts->desired += times * desired;
 		counts->actual += times * (desired && settled);
 		counts->missing += times * (desired && !settled);
-		counts->surplus += times * (!desired && !settled);
+		if (!desired && !settled)
+			counts->surplus += times * !(removed.has &&
+						     removed.has(removed.ctx, copies[i].peer_no));
 	}
 }
 
@@ -28,11 +31,11 @@ bool copy_counts_are_zero(const struct copy_counts *counts)
 	return (counts->desired | counts->actual | counts->missing | counts->surplus) == 0;
 }
 
-struct copy_tally copy_tally_of(const struct copy *copies, size_t n)
+struct copy_tally copy_tally_of(const struct copy *copies, size_t n, struct removed_peers removed)
 {
 	struct copy_tally tally = { 0 };
 
-	copy_counts_add(&tally.counts, copies, n, 1);
+	copy_counts_add(&tally.counts, copies, n, removed, 1);
 	for (size_t i = 0; i < n; i++) {
 		if (copies[i].gen > tally.version)
 			tally.version = copies[i].gen;
@@ -231,10 +234,10 @@ static void note_gone(const struct outcome_view *v, struct outcome *o)
 
 struct outcome outcome_of(const struct outcome_view *v, struct arena *mem)
 {
-	struct outcome o = { .result = copy_tally_of(v->then, v->n_then) };
+	struct outcome o = { .result = copy_tally_of(v->then, v->n_then, v->removed) };
 
 	o.change = o.result.counts;
-	copy_counts_add(&o.change, v->before, v->n_before, -1);
+	copy_counts_add(&o.change, v->before, v->n_before, v->removed, -1);
 	if (v->n_reported == 0)
 		return o;
 	o.settled = arena_new_array(mem, struct settled, v->n_reported);

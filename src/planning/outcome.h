@@ -14,8 +14,10 @@ struct copy_counts {     /* or how they changed */
 		surplus; /* not confirmed and should be; there, or may be, and should not */
 };
 
-/* Adds `times` (1 or -1) what these copies count. */
-void copy_counts_add(struct copy_counts *counts, const struct copy *copies, size_t n, int times);
+struct removed_peers { /* nobody unpins on them, so they have no surplus; zeroed: there are none */
+	bool (*has)(const void *ctx, uint32_t peer_no);
+	const void *ctx;
+};
 
 /* Adds `times` (1 or -1) the counts of `more`. */
 void copy_counts_combine(struct copy_counts *counts, const struct copy_counts *more, int times);
@@ -29,7 +31,7 @@ struct copy_tally { /* what the copies of one CID count at one moment */
 };
 
 /* The tally of all copies of one CID. */
-struct copy_tally copy_tally_of(const struct copy *copies, size_t n);
+struct copy_tally copy_tally_of(const struct copy *copies, size_t n, struct removed_peers removed);
 
 enum outcome_source {                    /* who began what came to its end */
 		      SOURCE_API,        /* an owner asked, or took it back */
@@ -63,6 +65,7 @@ struct outcome_view {
 	const struct wanted_request *requests;
 	size_t n_requests;
 	struct peer_zones zones;
+	struct removed_peers removed;
 	int64_t now_us;
 };
 

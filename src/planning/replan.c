@@ -257,12 +257,19 @@ static void ask_guard(struct look *look, struct reconcile_plan *plan, struct are
 	guard_strip(plan, mem);
 }
 
-static bool is_removed(const struct replanner *r, uint32_t peer_no)
+static bool is_removed(const void *replanner, uint32_t peer_no)
 {
+	const struct replanner *r = replanner;
+
 	for (size_t i = 0; i < r->peers.n; i++)
 		if (r->peers.at[i].peer_no == peer_no)
 			return r->peers.at[i].wish == PLACE_FORGOTTEN;
 	return false;
+}
+
+struct removed_peers replanner_removed_peers(const struct replanner *r)
+{
+	return (struct removed_peers){ .has = is_removed, .ctx = r };
 }
 
 /* Returns how many of `peers` are left.  A release would unpin nothing on the others. */
@@ -343,6 +350,7 @@ static void note_change(struct look *look, const struct cid_view *view, const st
 		.requests = p->requests,
 		.n_requests = p->n_requests,
 		.zones = store_zones_of(look->r->options.store, p->copies, p->n_copies, mem),
+		.removed = replanner_removed_peers(look->r),
 		.now_us = now_us,
 	};
 
@@ -681,7 +689,8 @@ static bool decide(void *ctx, const struct cid_view *view, int64_t now_us, struc
 		look->expired |= p.expired;
 		note_change(look, view, &p, &plan, now_us, mem);
 	} else if (!look->changed) {
-		look->outcome.result = copy_tally_of(view->copies, view->n_copies);
+		look->outcome.result = copy_tally_of(view->copies, view->n_copies,
+						     replanner_removed_peers(look->r));
 	}
 	address(look, &p, &plan, mem);
 	note_waiting(look, &p, &plan);

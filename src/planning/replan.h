@@ -109,6 +109,9 @@ bool replan_is_idle(struct replanner *r, const struct cid_view *view, struct are
  * share of. */
 void replanner_saw_idle(struct replanner *r);
 
+/* By the peers of its last pass.  For its own thread. */
+struct removed_peers replanner_removed_peers(const struct replanner *r);
+
 /* Moves copies to where a fresh placement would put them, from now on and in all lanes of
  * this role, until called with false. */
 void replanner_rebalance(struct replanner *r, bool on);

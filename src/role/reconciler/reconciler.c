@@ -20,9 +20,9 @@
 #include "store/totals_keeper.h"
 #include "store/upgrade_state.h"
 
-#define PUT_OFF_LOOK_US (10 * US_PER_MS)
-#define IMPORT_STILL_US (5 * US_PER_S)
-#define PART            100 /* CIDs of a step that are looked at together */
+#define PUT_OFF_LOOK_US  (10 * US_PER_MS)
+#define RECOUNT_DELAY_US (5 * US_PER_S)
+#define PART             100 /* CIDs of a step that are looked at together */
 
 struct reconciler {
 	struct reconciler_options options;
@@ -60,7 +60,7 @@ struct reconciler {
 	double began_share;           /* that was done by then */
 	bool sees_all, has_seen_all;  /* every CID, with no server of the previous release left */
 	uint64_t imports_seen;
-	int64_t recount_at; /* mono; 0: no import waits for one */
+	int64_t recount_at; /* mono; 0: the counts need none */
 	/* idempotency keys, after a sweep */
 	bool sweeping_keys;
 	struct arena *keys_mem[2]; /* the row that ends one page is kept for the next */
@@ -224,7 +224,7 @@ static void see_imports(struct reconciler *r, bool first)
 
 	if (imports != r->imports_seen && !first) {
 		sweep_count_doubt(r->count);
-		r->recount_at = clock_mono_us(r->options.replan.clock) + IMPORT_STILL_US;
+		r->recount_at = clock_mono_us(r->options.replan.clock) + RECOUNT_DELAY_US;
 	}
 	r->imports_seen = imports;
 }
@@ -315,6 +315,8 @@ static bool note_peer(struct reconciler *r, const struct known_peer *before,
 			   : first && (now->health == HEALTH_DEAD || now->wish != PLACE_ACTIVE);
 
 	r->thorough_next |= before && before->place != now->place; /* statuses depend on it */
+	if (before && (before->wish == PLACE_FORGOTTEN) != (now->wish == PLACE_FORGOTTEN))
+		r->recount_at = clock_mono_us(r->options.replan.clock) + RECOUNT_DELAY_US;
 	if (walk && now->health == HEALTH_DEAD && now->wish == PLACE_ACTIVE)
 		log_info("node %u is dead; re-replicating its copies", now->peer_no);
 	if (walk)
@@ -537,7 +539,7 @@ static bool sweep_cid(void *ctx, const struct cid_view *view, struct slice posit
 		replanner_saw_idle(s->r->replanner);
 		count_swept(s->r, 0);
 	}
-	sweep_count_meet(s->r->count, position, view);
+	sweep_count_meet(s->r->count, position, view, replanner_removed_peers(s->r->replanner));
 	s->position.len = 0;
 	buf_add_slice(&s->position, position);
 	s->n++;
@@ -766,6 +768,7 @@ static bool start_sweep(struct reconciler *r, struct err *err)
 	r->turn++;
 	r->stop.len = 0;
 	sweep_count_read(r->count, &totals, &swept_at);
+	totals.is_current &= r->recount_at == 0;
 	if (!ordered && r->sweep_again && totals.is_current)
 		buf_add_slice(&r->stop, buf_slice(&r->again_to));
 	r->sweep_again = false;

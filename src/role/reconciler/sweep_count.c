@@ -245,10 +245,11 @@ void sweep_count_read_end(struct sweep_count *count, bool last)
 	pthread_mutex_unlock(&count->lock);
 }
 
-void sweep_count_meet(struct sweep_count *count, struct slice at, const struct cid_view *view)
+void sweep_count_meet(struct sweep_count *count, struct slice at, const struct cid_view *view,
+		      struct removed_peers removed)
 {
 	const struct recount_key key = { sweep_position_bucket(at), slice_hash(view->cid) };
-	const struct copy_tally seen = copy_tally_of(view->copies, view->n_copies);
+	const struct copy_tally seen = copy_tally_of(view->copies, view->n_copies, removed);
 	const uint16_t slot = (uint16_t)spread_slot(key.bucket);
 
 	pthread_mutex_lock(&count->lock);

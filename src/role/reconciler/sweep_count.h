@@ -77,7 +77,8 @@ void sweep_count_read_begin(struct sweep_count *count);
 void sweep_count_read_end(struct sweep_count *count, bool last);
 
 /* A CID of the page is met, at this position of the scan. */
-void sweep_count_meet(struct sweep_count *count, struct slice at, const struct cid_view *view);
+void sweep_count_meet(struct sweep_count *count, struct slice at, const struct cid_view *view,
+		      struct removed_peers removed);
 
 /* The page is over; `done`: else it is read again.  Once it is done, more calls say nothing. */
 void sweep_count_page(struct sweep_count *count, bool done);
