@@ -21,7 +21,7 @@ static inline bool request_is_entry(const struct request *r)
 	return r->create && owner_is_lost_found(r->create->owner);
 }
 
-#define ENTRY_TAG_OFFSITE "offsite" /* it was found in the off-site copy */
+#define ENTRY_TAG_OFFSITE "offsite" /* the off-site copy has its content, and is to supply it */
 
 /* Whether the request only keeps the copies that exist.  An entry from the off-site copy is placed like a pin. */
 static inline bool request_only_keeps(const struct request *r)

@@ -59,3 +59,17 @@ bool overdue_find(struct store *store, const struct amendments *a, const struct 
 	}
 	return true;
 }
+
+bool overdue_has_ended(struct store *store, const struct request *r, const struct holds *holds,
+		       int64_t now_us, struct arena *mem, bool *out, struct err *err)
+{
+	const int64_t by_us = holds_overdue_by(holds, now_us);
+	const bool was_kept = r->retention == RETENTION_RELEASED && (int64_t)r->end->rev <= by_us;
+	const struct request *pin = r;
+
+	if (was_kept &&
+	    !store_last_replacement(store, request_ref_of_replacement(r), mem, &pin, err))
+		return false;
+	*out = by_us > 0 && pin && expired_while_held(pin, holds, by_us);
+	return true;
+}

@@ -13,3 +13,7 @@
 /* The request whose copies need an entry now, or NULL in *out. */
 bool overdue_find(struct store *store, const struct amendments *a, const struct holds *holds,
 		  int64_t now_us, const struct request **out, struct err *err) MUST_CHECK;
+
+/* Whether the request has ended in that way, or is content that such a pin has kept. */
+bool overdue_has_ended(struct store *store, const struct request *r, const struct holds *holds,
+		       int64_t now_us, struct arena *mem, bool *out, struct err *err) MUST_CHECK;

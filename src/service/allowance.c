@@ -1,5 +1,6 @@
 #include "service/allowance.h"
 
+#include "model/lost_found.h"
 #include "service/owners.h"
 #include "store/kept.h"
 
@@ -98,6 +99,10 @@ bool allowance_read(struct store *store, uint64_t default_quota, struct slice ci
 
 		if (!wants_dag(&requests[i]))
 			continue;
+		if (request_is_entry(&requests[i])) { /* it stands for content that was complete */
+			out->bytes = ALLOWANCE_UNLIMITED;
+			break;
+		}
 		if (slice_eq(create->owner, last_owner) && ulid_is_zero(&create->replaces))
 			continue;
 		out->is_shared |= last_owner.len > 0 && !slice_eq(create->owner, last_owner);

@@ -421,6 +421,10 @@ static bool judge_entry(struct check_step *step, const struct owner_pin *entry,
 
 	if (!lost_found_notes(step->docs.store, entry, view, &notes, err))
 		return false;
+	if (!notes.denied && entry->copies == 0 &&
+	    slice_list_has(entry->tags, SLICE_LIT(ENTRY_TAG_OFFSITE)))
+		add_row(step, ATTENTION_PINS_LOST, entry,
+			"It has not come back from the off-site copy yet.");
 	if (notes.denied)
 		add_row(step, ATTENTION_LOST_FOUND_DENIED, entry, "");
 	else if (!notes.claimed)

@@ -1,4 +1,5 @@
 /* inspect.c -- reads all that the plan of a CID depends on. */
+#include "planning/overdue.h"
 #include "role/offsite/internal.h"
 #include "service/deny.h"
 #include "service/owners.h"
@@ -112,6 +113,22 @@ static bool read_requests(struct keeper *k, struct inspection *seen, struct aren
 	return true;
 }
 
+static bool find_overdue(struct keeper *k, const struct holds *holds, struct offsite_view *v,
+			 struct arena *mem, struct err *err)
+{
+	for (struct offsite_request *r = v->requests; r && r < v->requests + v->n_requests; r++) {
+		const struct offsite_pin *pin =
+			offsite_record_pin(&v->record, &r->request->create->request_id);
+
+		if (r->is_open || !pin || pin->ended_at != 0)
+			continue;
+		if (!overdue_has_ended(k->options.docs.store, r->request, holds, v->now_us, mem,
+				       &r->is_overdue, err))
+			return false;
+	}
+	return true;
+}
+
 bool keeper_inspect(struct keeper *k, const struct cid *cid, struct arena *mem,
 		    struct inspection *out, struct err *err)
 {
@@ -127,7 +144,7 @@ bool keeper_inspect(struct keeper *k, const struct cid *cid, struct arena *mem,
 	    !offsite_record_read(docs, cid, mem, &v->record, err))
 		return false;
 	if (!store_view(docs->store, cid_slice(cid), mem, &out->stored, err) ||
-	    !read_requests(k, out, mem, err))
+	    !read_requests(k, out, mem, err) || !find_overdue(k, &holds, v, mem, err))
 		return false;
 	v->trusts_clock = !holds_need_clock_confirmed(&holds, v->now_us);
 	v->may_delete = holds_reason(&holds, WORK_RETENTION, v->now_us) == NOT_HELD;

@@ -214,6 +214,10 @@ bool keeper_export(struct keeper *k, const struct inspection *seen, struct objec
 bool keeper_explain_orphans(struct keeper *k, const struct inspection *seen,
 			    struct err *err) MUST_CHECK;
 
+/* Lets the entries of offsite_must_supply() be fetched from the files. */
+bool keeper_supply_entries(struct keeper *k, const struct inspection *seen,
+			   struct err *err) MUST_CHECK;
+
 /* ---- surplus.c ---- */
 
 /* Starts with a scan, and releases what the last one has left. */

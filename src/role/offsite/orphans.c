@@ -2,6 +2,7 @@
 #include "model/lost_found.h"
 #include "model/revision.h"
 #include "role/offsite/internal.h"
+#include "service/lost_found.h"
 #include "service/removals.h"
 
 struct orphan {
@@ -9,6 +10,7 @@ struct orphan {
 	struct slice id;    /* as text */
 	struct fact create; /* of a new entry */
 	int64_t ttl_us;
+	bool is_overdue;
 };
 
 /* The end of a request is purged after a day, but the record of its removal is not. */
@@ -35,9 +37,9 @@ static bool find_removal(struct store *store, const struct offsite_pin *pin, boo
 	return true;
 }
 
-static struct slice_list with_tag(struct slice_list tags, struct arena *mem)
+static struct slice_list with_tag(struct slice_list tags, const char *text, struct arena *mem)
 {
-	const struct slice tag = SLICE_LIT(ENTRY_TAG_OFFSITE);
+	const struct slice tag = slice_str(text);
 	struct slice_list all = { .at = arena_new_array(mem, struct slice, tags.n + 1) };
 
 	for (size_t i = 0; i < tags.n; i++)
@@ -63,7 +65,8 @@ static struct pin_settings settings_of(const struct orphan *o, struct slice_list
 	return (struct pin_settings){
 		.name = o->pin.name,
 		.meta = pair_list_copy(mem, (struct pair_list){ .at = meta, .n = ARRAY_LEN(meta) }),
-		.tags = with_tag(tags, mem),
+		.tags = with_tag(o->is_overdue ? with_tag(tags, ENTRY_TAG_OVERDUE, mem) : tags,
+				 ENTRY_TAG_OFFSITE, mem),
 		.zones = o->pin.zones,
 		.rf_min = 1,
 		.rf_max = 1,
@@ -121,7 +124,7 @@ static bool decide_entry(void *orphan, const struct cid_view *view, int64_t now_
 }
 
 static bool make_entry(struct keeper *k, const struct inspection *seen, struct index_entry pin,
-		       struct err *err)
+		       bool is_overdue, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct wake wake = { .due_at = keeper_wall_us(k) + US_PER_S, .cause = WAKE_REQUEST };
@@ -129,6 +132,7 @@ static bool make_entry(struct keeper *k, const struct inspection *seen, struct i
 	struct store *store = k->options.docs.store;
 	char id[ULID_TEXT_MAX];
 	struct orphan o = { .pin = pin,
+			    .is_overdue = is_overdue,
 			    .id = SLICE_OF(id, ULID_TEXT_LEN),
 			    .create = { .kind = FACT_CREATE,
 					.owner = key.owner,
@@ -149,6 +153,14 @@ static bool make_entry(struct keeper *k, const struct inspection *seen, struct i
 	       store_sync(store, store_mark(store), err);
 }
 
+static bool is_overdue(const struct offsite_view *view, const struct ulid *id)
+{
+	for (size_t i = 0; i < view->n_requests; i++)
+		if (ulid_cmp(&view->requests[i].request->create->request_id, id) == 0)
+			return view->requests[i].is_overdue;
+	return false;
+}
+
 bool keeper_explain_orphans(struct keeper *k, const struct inspection *seen, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -159,15 +171,49 @@ bool keeper_explain_orphans(struct keeper *k, const struct inspection *seen, str
 	for (size_t i = 0; i < seen->plan.n_orphans; i++) {
 		const struct offsite_pin *orphan = &seen->plan.orphans[i];
 		struct index_entry pin = { .id = orphan->id, .owner = orphan->owner };
-		bool was_removed;
+		const bool overdue = is_overdue(&seen->view, &orphan->id);
+		bool was_removed = false;
 
 		for (size_t e = 0; e < index.n; e++)
 			if (ulid_cmp(&index.at[e].id, &orphan->id) == 0)
 				pin = index.at[e];
-		if (!find_removal(k->options.docs.store, orphan, &was_removed, err))
+		if (!overdue && !find_removal(k->options.docs.store, orphan, &was_removed, err))
 			return false;
-		if (!was_removed && !make_entry(k, seen, pin, err))
+		if (!was_removed && !make_entry(k, seen, pin, overdue, err))
 			return false;
 	}
 	return true;
+}
+
+static bool tag_entries(void *inspection, const struct cid_view *view, int64_t now_us UNUSED,
+			struct arena *mem, struct cid_change *out, struct err *err UNUSED)
+{
+	const struct inspection *seen = inspection;
+	struct request *requests;
+	const size_t n = requests_fold(view->facts, view->n_facts, mem, &requests);
+	struct fact *facts = arena_new_array(mem, struct fact, n);
+
+	*out = (struct cid_change){ .facts = facts };
+	for (size_t i = 0; i < n; i++) {
+		const struct offsite_request r = { .request = &requests[i],
+						   .is_open = requests[i].life == REQUEST_LIVE };
+		struct revision_change change = { .sets = SETTING_TAGS };
+
+		if (!offsite_must_supply(&r, &seen->view.record))
+			continue;
+		change.values.tags = with_tag(requests[i].revision->tags, ENTRY_TAG_OFFSITE, mem);
+		facts[out->n_facts++] =
+			revision_next(requests[i].revision, &change, view->next, mem);
+	}
+	return true;
+}
+
+bool keeper_supply_entries(struct keeper *k, const struct inspection *seen, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct wake wake = { .due_at = keeper_wall_us(k) + US_PER_S, .cause = WAKE_REQUEST };
+	struct inspection copy = *seen;
+
+	return store_change_waking(k->options.docs.store, &seen->stored.cid, &(void *){ &copy }, 1,
+				   &wake, tag_entries, mem, err);
 }

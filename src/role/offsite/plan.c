@@ -139,6 +139,16 @@ static bool needs_write(const struct offsite_request *r, enum offsite_state stat
 	return state == OFFSITE_WAITING;
 }
 
+bool offsite_must_supply(const struct offsite_request *r, const struct offsite_record *record)
+{
+	if (!r->is_open || !request_only_keeps(r->request))
+		return false;
+	if (r->copied_at > 0 || r->bar == OFFSITE_DENIED)
+		return false;
+	return record->files >= FILES_WHOLE && record->mode >= r->request->create->mode &&
+	       r->request->revision->tags.n < PIN_TAGS_MAX;
+}
+
 static void plan_open(const struct offsite_view *v, const struct offsite_request *r,
 		      const struct offsite_pin *known, struct offsite_plan *plan)
 {
@@ -150,6 +160,7 @@ static void plan_open(const struct offsite_view *v, const struct offsite_request
 				   .listed = known ? known->listed : 0 };
 
 	plan->is_wanted = true;
+	plan->supplies_entries |= offsite_must_supply(r, &v->record);
 	if (v->record.files == FILES_NONE && r->copied_at == 0)
 		return;
 	pin.state = state_of(v, r, pin.indexed != 0);
@@ -166,11 +177,14 @@ static void plan_open(const struct offsite_view *v, const struct offsite_request
 
 /* The period starts when the end is first seen, because the clock that has dated the record may have been wrong. */
 static void plan_ended(const struct offsite_view *v, struct offsite_pin pin,
-		       const struct request *r, struct offsite_plan *plan)
+		       const struct offsite_request *ended, struct offsite_plan *plan)
 {
+	const struct request *r = ended ? ended->request : NULL;
+	const bool is_explained = ended && !ended->is_overdue;
+
 	if (v->record.files == FILES_NONE)
 		return;
-	if (pin.ended_at == 0 && !r && v->record.files >= FILES_WHOLE)
+	if (pin.ended_at == 0 && !is_explained && v->record.files >= FILES_WHOLE)
 		plan->orphans[plan->n_orphans++] = pin;
 	else if (pin.ended_at == 0 && v->trusts_clock)
 		pin.ended_at = v->now_us;
@@ -316,8 +330,7 @@ struct offsite_plan offsite_plan(const struct offsite_view *v, struct arena *mem
 	}
 	for (size_t i = 0; i < v->record.n_pins; i++)
 		if (!request_of[i] || !request_of[i]->is_open)
-			plan_ended(v, v->record.pins[i],
-				   request_of[i] ? request_of[i]->request : NULL, &plan);
+			plan_ended(v, v->record.pins[i], request_of[i], &plan);
 	if (plan.record.n_pins == 0 && v->record.files >= FILES_WHOLE)
 		plan.n_orphans = 1;
 	if (!plan.writes)
@@ -338,5 +351,5 @@ bool offsite_plan_has_work(const struct offsite_plan *plan)
 {
 	if (plan->changes_record || plan->writes || plan->deletes)
 		return true;
-	return plan->n_entries + plan->n_orphans > 0;
+	return plan->n_entries + plan->n_orphans > 0 || plan->supplies_entries;
 }

@@ -11,8 +11,9 @@
 
 struct offsite_request {
 	const struct request *request;
-	bool is_open;           /* false: a record has ended it */
-	int64_t copied_at;      /* when a node that has its content last reported; 0: none has it */
+	bool is_open;      /* false: a record has ended it */
+	bool is_overdue;   /* that record is of a restored store, which may have lost a renewal */
+	int64_t copied_at; /* when a node that has its content last reported; 0: none has it */
 	enum offsite_state bar; /* why it is not to be written; OFFSITE_WAITING: no reason */
 	bool is_over_limit;     /* its owner's ended content there exceeds the owner's quota */
 };
@@ -47,9 +48,14 @@ struct offsite_plan {
 	size_t n_orphans;
 	struct ulid *expired; /* pins whose entries go, and that `record` no longer has */
 	size_t n_expired;
-	bool deletes; /* all files */
+	bool supplies_entries; /* an entry of lost+found has no copy left, and does not know of the files */
+	bool deletes;          /* all files */
 	bool has_delayed_deletion;
 };
+
+/* Whether the request is an entry of lost+found that needs ENTRY_TAG_OFFSITE to get its content back. */
+bool offsite_must_supply(const struct offsite_request *request,
+			 const struct offsite_record *record);
 
 /* The result points into `view` and `mem`. */
 struct offsite_plan offsite_plan(const struct offsite_view *view, struct arena *mem);

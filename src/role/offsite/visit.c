@@ -143,6 +143,12 @@ static bool end_orphans(struct visit *v, struct err *err)
 	return save(v, plan->record, err) && inspect(v, err);
 }
 
+static bool supply_entries(struct visit *v, struct err *err)
+{
+	return !v->seen.plan.supplies_entries ||
+	       (keeper_supply_entries(v->keeper, &v->seen, err) && inspect(v, err));
+}
+
 static bool write_content(struct visit *v, struct err *err)
 {
 	struct offsite_record record = v->seen.plan.record;
@@ -284,7 +290,9 @@ static bool carry_out(struct visit *v, enum offsite_action order, struct err *er
 	/* The next two steps store a record without the expired pins. */
 	if ((seen->plan.writes || seen->plan.n_orphans > 0) && !delete_expired(v, err))
 		return false;
-	return end_orphans(v, err) && write_content(v, err) && write_index(v, err);
+	if (!end_orphans(v, err) || !supply_entries(v, err))
+		return false;
+	return write_content(v, err) && write_index(v, err);
 }
 
 bool keeper_visit(struct keeper *k, const struct cid *cid, unsigned job_flags, struct err *err)
