@@ -31,6 +31,7 @@ server = declare_dependency(
     'scylla/cluster_store.c',
     'scylla/database_watch.c',
     'server.c',
+    'runtime/restore_marker.c',
     'runtime/server_file.c',
     'runtime/stop_signal.c',
     'stopping.c',

@@ -17,6 +17,7 @@
 #include "nodes/local.h"
 #include "nodes/pool.h"
 #include "server/process.h"
+#include "server/runtime/restore_marker.h"
 #include "server/tracing_env.h"
 #include "service/billing/accounts.h"
 #include "service/billing/usage.h"
@@ -35,12 +36,14 @@ static bool open_backend(struct server *s, struct store_backend **out, struct er
 		*out = store_mem_attach(s->store_mem, &s->clock, 0, NULL);
 		return true;
 	}
-	return store_rocksdb_open(
-		&(struct store_rocksdb_options){ .path = store_path(c, s->mem),
-						 .create = true,
-						 .cache_bytes = c->store.rocksdb_cache,
-						 .log_bytes = c->store.rocksdb_write_buffer },
-		out, err);
+	return restore_marker_check(store_path(c, s->mem), err) &&
+	       store_rocksdb_open(
+		       &(struct store_rocksdb_options){ .path = store_path(c, s->mem),
+							.create = true,
+							.cache_bytes = c->store.rocksdb_cache,
+							.log_bytes =
+								c->store.rocksdb_write_buffer },
+		       out, err);
 }
 
 static bool open_cluster(struct server *s, struct err *err)

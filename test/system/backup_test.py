@@ -127,8 +127,23 @@ class Backups(servers.Story):
     def test_a_restore_names_what_a_killed_one_has_left(self):
         p, data = self.server(), self.home / "new"
         self.kill_a_restore(p, "new/store.part", "--data", data)
+        (data / "store.restoring").unlink()  # as the previous release leaves it
         said = pipe(p, "store", "restore", "-", "--data", data, code=1, **OFFLINE).stderr
         self.assertRegex(said, b"store.part is an unfinished copy.*delete it")
+
+    def test_no_server_starts_after_a_killed_restore_until_that_is_repeated(self):
+        p = self.server()
+        archive = pipe(p, "store", "backup", "-", "--data", p.dir, **OFFLINE).stdout
+        p.stop()
+        for part in "store.new-*", "store.part":
+            if part == "store.part":
+                shutil.rmtree(p.dir)
+            self.kill_a_restore(p, f"{p.dir.relative_to(self.home)}/{part}", "--replace", "--data", p.dir)
+            refused = subprocess.run(p.command, env=p.env(key=False), capture_output=True, timeout=60, check=False)
+            self.assertIn(b"a restore of the store was interrupted", refused.stderr)
+            pipe(p, "store", "restore", "-", "--replace", "--data", p.dir, stdin=archive, **OFFLINE)
+            self.assertEqual([*p.dir.glob(part), *p.dir.glob("*.restoring")], [])
+        self.assertEqual([pin["cid"] for pin in ask(p.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
 
     def test_both_forms_verify_the_store(self):
         p = self.server()

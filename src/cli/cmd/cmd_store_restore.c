@@ -20,6 +20,7 @@
 #include "cli/offsite_source.h"
 #include "cli/progress.h"
 #include "cli/scratch_dir.h"
+#include "server/runtime/restore_marker.h"
 #include "server/runtime/server_file.h"
 #include "service/recovery.h"
 
@@ -149,7 +150,6 @@ static const char *sibling(const char *path, const char *kind, struct arena *mem
 	return name;
 }
 
-/* After a crash between the two renames there is no store, so no server starts. */
 static bool swap_stores(const char *path, const char *fresh, const char *old, struct err *err)
 {
 	if (rename(path, old) != 0)
@@ -239,6 +239,49 @@ static void report_deny_list(const struct deny_carry *denied)
 			      denied->gap);
 }
 
+/* No server and no other restore can run meanwhile. */
+static void delete_unfinished(const char *link, struct arena *mem)
+{
+	char real[PATH_MAX];
+	const char *path = realpath(link, real) ? real : link;
+	glob_t found;
+
+	dir_remove_flat(arena_printf(mem, "%s.part", path));
+	if (glob(arena_printf(mem, "%s.new-*", path), 0, NULL, &found) != 0)
+		return;
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		dir_remove_flat(found.gl_pathv[i]);
+	globfree(&found);
+}
+
+/* A failure that changes nothing leaves the marker as it was. */
+static bool restore_marked(const struct invocation *in, struct restore_source *from,
+			   const char *path, const char **old, struct deny_carry *denied,
+			   struct err *err)
+{
+	const bool had_store = access(path, F_OK) == 0;
+	bool was_marked, is_unchanged, ok;
+	struct err why;
+
+	if (had_store && !is_given(in, "replace"))
+		return err_set(err, ERR_INVALID,
+			       "%s already exists; add --replace to move it aside once the backup "
+			       "is verified",
+			       path);
+	if (!offline_make_parent(path, err) || !restore_marker_set(path, &was_marked, err))
+		return false;
+	if (was_marked)
+		delete_unfinished(path, in->mem);
+	ok = had_store ? replace(from, path, in->mem, old, denied, err)
+		       : restore(from, path, in->mem, err);
+	if (ok)
+		return restore_marker_clear(path, err);
+	is_unchanged = had_store == (access(path, F_OK) == 0);
+	if (!was_marked && is_unchanged && !restore_marker_clear(path, &why))
+		(void)fprintf(stderr, "pinfold: %s\n", why.text);
+	return false;
+}
+
 static enum exit_code restore_store(struct invocation *in, struct restore_source *from)
 {
 	struct deny_carry denied = { .gap = "there was no old store" };
@@ -256,15 +299,7 @@ static enum exit_code restore_store(struct invocation *in, struct restore_source
 	is_new = access(like.data, F_OK) != 0;
 	if (!offline_keep_servers_out(like.data, &lock, &err))
 		return offline_failed(&err);
-	if (access(path, F_OK) != 0)
-		ok = restore(from, path, in->mem, &err);
-	else if (is_given(in, "replace"))
-		ok = replace(from, path, in->mem, &old, &denied, &err);
-	else
-		ok = err_set(&err, ERR_INVALID,
-			     "%s already exists; add --replace to move it aside once the backup is "
-			     "verified",
-			     path);
+	ok = restore_marked(in, from, path, &old, &denied, &err);
 	description = ok ? describe_store(path, in->mem) : NULL;
 	ok = ok && offline_give_back(path, like.data, &err);
 	server_file_remove(like.data, lock);
