@@ -315,6 +315,7 @@ static bool look_up_name(struct published *p, const struct ipns_name *name, stru
 		return false;
 	pin = current.pin;
 	out->is_site = current.is_site;
+	out->is_denied = current.is_denied;
 	out->capped = search.capped;
 	if (!pin)
 		return true;

@@ -47,6 +47,7 @@ struct published_version {
 	struct signed_record record; /* of a key; it leads to `root` */
 	struct slice follower;       /* is under its traffic cap */
 	bool capped;                 /* a version was passed over for its follower's cap */
+	bool is_denied;              /* a key of the name is on the deny list */
 	bool is_site;                /* its owner publishes the name here */
 };
 

@@ -11,12 +11,13 @@
 #include "base/buf.h"
 #include "base/rand.h"
 
-#define A     "QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG"
-#define B     "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
-#define ID    "01ARZ3NDEKTSV4RRFFQ69G5FAV"
-#define HEX   "d9d295bde21f422d471a90f2a37ec53049fdf3e5fa3ee2e8f20e10003da429e7"
-#define TWO   "{'cid':'" A "'}{'cid':'" B "'}"
-#define NAMED "{'cid':'" A "','name':'a b'}"
+#define A        "QmYwAPJzv5CZsnA625s3Xf2nemtYgPpHdWEz79ojWnPbdG"
+#define B        "bafybeiczsscdsbs7ffqz55asqdf3smv6klcw3gofszvwlyarci47bgf354"
+#define ID       "01ARZ3NDEKTSV4RRFFQ69G5FAV"
+#define IPNS_KEY "k51qzi5uqu5dlsr7wl94359tbhaxhacz9ninrkj99zhhs2jdcmoqhujz0n27rh"
+#define HEX      "d9d295bde21f422d471a90f2a37ec53049fdf3e5fa3ee2e8f20e10003da429e7"
+#define TWO      "{'cid':'" A "'}{'cid':'" B "'}"
+#define NAMED    "{'cid':'" A "','name':'a b'}"
 
 /* `result` is a prefix of the transcript: entries with ' for ", then "!refusal", "?error", "#note". */
 static const struct example {
@@ -145,6 +146,9 @@ static const struct example {
 	{ LIST_DENY, "/ipfs/" A "/a*", "#Skipped rules for a path" },
 	{ LIST_DENY, "!/ipfs/" A, "#Skipped allow rules" },
 	{ LIST_DENY, "/ipns/a.example", "#Skipped IPNS" },
+	{ LIST_DENY, "/ipns/" IPNS_KEY "/a", "#Skipped IPNS" },
+	{ LIST_DENY, "/ipns/" IPNS_KEY "\n/ipns/" IPNS_KEY "/*",
+	  "{'cid':'" IPNS_KEY "'}{'cid':'" IPNS_KEY "'}." },
 	{ LIST_DENY, "//gW813G35CnLsy7gRYYHuf63hrz71U1xoLFDVeV7actx6oX", "#Skipped hashed rules" },
 };
 

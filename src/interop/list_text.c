@@ -5,6 +5,7 @@
 #include "model/cid_ref.h"
 #include "model/deny_key.h"
 #include "model/excerpt.h"
+#include "model/ipns.h"
 #include "model/multibase.h"
 #include "model/multihash.h"
 #include "model/ulid.h"
@@ -75,8 +76,19 @@ static bool has_other_hash(struct slice rule)
 	       multihash_decode(SLICE_OF(bytes, len), &hash, &ignored);
 }
 
+static const char *unsupported_name(struct slice rule, struct arena *mem, struct slice *target)
+{
+	struct ipns_name name;
+
+	rule.len -= slice_ends_with(rule, "*");
+	if (!ipns_name_parse(rule, &name, &(struct err){ 0 }) || !name.is_key)
+		return "IPNS rules for a domain or a path (only whole keys can be denied)";
+	*target = arena_copy(mem, slice_str(name.text));
+	return NULL;
+}
+
 /* NULL if the rule can be enforced; then *target names its entry. */
-static const char *unsupported(struct slice rule, struct slice *target)
+static const char *unsupported(struct slice rule, struct arena *mem, struct slice *target)
 {
 	struct cid_ref ref;
 
@@ -86,7 +98,7 @@ static const char *unsupported(struct slice rule, struct slice *target)
 	if (!slice_starts_with(rule, "/"))
 		return "allow rules (the deny list has no exceptions)";
 	if (slice_starts_with(rule, "/ipns/"))
-		return "IPNS rules (pins name CIDs)";
+		return unsupported_name(rule, mem, target);
 	if (!slice_starts_with(rule, "/ipfs/"))
 		return "rules that name no CID";
 	rule.len -= slice_ends_with(rule, "*");
@@ -98,7 +110,7 @@ static const char *unsupported(struct slice rule, struct slice *target)
 static void read_rule(struct list_reader *r, struct slice line)
 {
 	struct slice target;
-	const char *skipped = unsupported(next_word(&line), &target);
+	const char *skipped = unsupported(next_word(&line), r->mem, &target);
 
 	if (skipped) {
 		list_note(r, "Skipped %s", skipped);

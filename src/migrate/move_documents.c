@@ -4,6 +4,7 @@
 #include "service/audit/personal.h"
 #include "service/fields.h"
 #include "service/follows/schedule.h"
+#include "service/follows/site_keys.h"
 #include "service/webhooks/endpoints.h"
 
 static const struct sealed_field {
@@ -135,6 +136,9 @@ bool move_document(const struct move_target *target, const struct document *doc,
 	if (e.kind == DOCUMENT_WEBHOOK && target->write &&
 	    !(webhook_decode(body, mem, &endpoint, err) &&
 	      endpoints_index(&target->docs, &endpoint, err)))
+		return false;
+	if (e.kind == DOCUMENT_SITE_KEY && target->write &&
+	    !site_key_index(&target->docs, doc->key, body, err))
 		return false;
 	/* The schedule is the target's own, and a follow without an entry is never visited. */
 	schedules = e.kind == DOCUMENT_FOLLOW && target->write;

@@ -3,6 +3,7 @@
 #include <openssl/sha.h>
 
 #include "base/log.h"
+#include "model/excerpt.h"
 #include "model/multibase.h"
 #include "service/number_setting.h"
 
@@ -81,6 +82,35 @@ bool deny_find(struct store *store, const struct cid *cid, struct arena *mem,
 	       const struct deny **out, struct err *err)
 {
 	return deny_find_in(store, &(struct deny_batch){ 0 }, cid, mem, out, err);
+}
+
+bool deny_has_name(struct store *store, const struct ipns_name *name, bool *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct deny *entry = NULL;
+	struct cid cid;
+
+	if (name->is_key && !(cid_parse(slice_str(name->text), &cid, NULL, err) &&
+			      deny_find(store, &cid, mem, &entry, err)))
+		return false;
+	*out = entry != NULL;
+	return true;
+}
+
+bool deny_parse_target(struct slice text, struct cid *out, struct err *err)
+{
+	struct ipns_name name;
+
+	if (cid_parse(text, out, NULL, err))
+		return true;
+	if (!ipns_name_parse(text, &name, &(struct err){ 0 }))
+		return false;
+	if (name.is_key)
+		return cid_parse(slice_str(name.text), out, NULL, err);
+	return err_set(err, ERR_INVALID,
+		       "\"%s\" is neither a CID nor an IPNS key; for a domain, deny what its "
+		       "DNSLink record names",
+		       excerpt(text).text);
 }
 
 /* Entries may be older than the counter: the first change that is counted is the second. */

@@ -14,6 +14,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 #include "model/deny_key.h"
+#include "model/ipns.h"
 #include "store/store.h"
 
 /* What an entry for `cid` is kept under. */
@@ -22,6 +23,13 @@ void deny_digest(const struct cid *cid, uint8_t out[DENY_DIGEST_LEN]);
 /* The entry that forbids `cid`, or NULL. */
 bool deny_find(struct store *store, const struct cid *cid, struct arena *mem,
 	       const struct deny **out, struct err *err) MUST_CHECK;
+
+/* Whether an entry forbids an IPNS name.  A key is denied as its CID is; a domain never. */
+bool deny_has_name(struct store *store, const struct ipns_name *name, bool *out,
+		   struct err *err) MUST_CHECK;
+
+/* Reads what an entry may name: a CID, or an IPNS key in any spelling, which gives the key's CID. */
+bool deny_parse_target(struct slice text, struct cid *out, struct err *err) MUST_CHECK;
 
 /* The key of the entry of that kind that would forbid `cid`. */
 struct deny_key deny_key_of(const struct cid *cid, enum deny_kind kind);

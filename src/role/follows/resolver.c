@@ -83,6 +83,18 @@ static bool refuse_denied_root(struct name_resolver *r, const struct name_target
 	return true;
 }
 
+static bool refuse_denied_name(struct name_resolver *r, const struct ipns_name *name,
+			       struct resolution *out, struct err *err)
+{
+	bool is_denied;
+
+	if (!deny_has_name(r->docs.store, name, &is_denied, err))
+		return false;
+	if (is_denied)
+		*out = (struct resolution){ .refused = true, .error = FOLLOW_NAME_DENIED };
+	return true;
+}
+
 static bool ask_node(struct name_resolver *r, struct name_lookup *lookup,
 		     const struct ipns_name *name, struct resolution *out, struct err *err)
 {
@@ -95,6 +107,9 @@ static bool ask_node(struct name_resolver *r, struct name_lookup *lookup,
 		out->target.signed_record = target.signed_record;
 		if (!refuse_denied_root(r, &target, lookup->mem, out, err))
 			return false;
+		for (size_t i = 0; i < target.records.n; i++)
+			if (!refuse_denied_name(r, &target.records.at[i].key, out, err))
+				return false;
 		if (out->refused || content_resolve_target(lookup, &target, &out->target.cid, &why))
 			return true;
 	}
@@ -118,6 +133,8 @@ bool name_resolver_resolve(void *resolver, const struct ipns_name *name, struct 
 				  ? "workers of an earlier release cannot resolve names"
 				  : NULL,
 	};
+	if (!refuse_denied_name(resolver, name, out, err))
+		return false;
 	while (out->error && !out->refused && attempts_next(&a))
 		if (!ask_node(resolver, &a.lookup, name, out, err))
 			return false;

@@ -2,7 +2,9 @@
 
 #include <inttypes.h>
 
+#include "service/deny.h"
 #include "service/follows/site.h"
+#include "service/follows/site_keys.h"
 #include "store/shown.h"
 
 #define PAGE      4
@@ -24,33 +26,82 @@ struct search {
 	const struct owner_pin *found;
 	bool is_site; /* a site has the name, so no follower serves it, even if the site is hidden */
 	int64_t site_rank;
+	bool is_held;   /* an owner has the name's key, so only that owner's follow counts */
+	bool is_denied; /* the name, or a key that it leads through, is on the deny list */
 	const struct owner_pin *fallback; /* an older version, in case no listed one is left */
 	const struct owner_pin
 		*degraded; /* a listed one that is no longer pinned: the last resort */
 };
 
-static bool servable(struct search *s, struct slice owner, struct ulid id,
+static bool search_listings(struct search *s, bool sites_only, struct err *err);
+
+static bool holds_key(const struct search *s, struct slice owner, struct slice key, bool *out,
+		      struct err *err)
+{
+	struct pair_list keys;
+
+	if (!site_keys_list(s->docs, owner, s->mem, &keys, err))
+		return false;
+	*out = false;
+	for (size_t i = 0; i < keys.n; i++)
+		*out |= slice_eq(keys.at[i].value, key);
+	return true;
+}
+
+/* A version that came through another key is not served if that key is denied, or its site is withdrawn. */
+static bool check_route(struct search *s, const struct follow *f, struct ulid id, bool *allowed,
+			struct err *err)
+{
+	const struct follow_version *version = follow_find_version(f, &id);
+	struct search through = { .docs = s->docs, .mem = s->mem };
+
+	if (!version || !*version->record.key.text ||
+	    slice_eq_str(s->name, version->record.key.text))
+		return true;
+	through.name = slice_str(version->record.key.text);
+	if (!deny_has_name(s->docs->store, &version->record.key, &through.is_denied, err))
+		return false;
+	if (through.is_denied) {
+		s->is_denied = true;
+		*allowed = false;
+		return true;
+	}
+	if (!search_listings(&through, true, err))
+		return false;
+	return !through.is_held || through.found ||
+	       holds_key(s, f->owner, through.name, allowed, err);
+}
+
+static bool check_version(struct search *s, const struct follow *f, const struct owner_pin *pin,
+			  bool *allowed, struct err *err)
+{
+	if (*allowed && !check_route(s, f, pin->request_id, allowed, err))
+		return false;
+	return !*allowed || !s->filter || s->filter(s->ctx, pin, allowed, err);
+}
+
+static bool servable(struct search *s, const struct follow *f, struct ulid id,
 		     const struct owner_pin **out, struct err *err)
 {
 	const struct owner_pin *pin;
 	bool allowed;
 
-	if (!store_find(s->docs->store, owner, id, s->mem, &pin, err))
+	if (!store_find(s->docs->store, f->owner, id, s->mem, &pin, err))
 		return false;
 	allowed = version_state_of(pin) == VERSION_PINNED && pin->mode != PIN_DIRECT;
-	if (allowed && s->filter && !s->filter(s->ctx, pin, &allowed, err))
+	if (!check_version(s, f, pin, &allowed, err))
 		return false;
 	*out = allowed ? pin : NULL;
 	return true;
 }
 
-static bool try_degraded(struct search *s, struct slice owner, struct ulid id, struct err *err)
+static bool try_degraded(struct search *s, const struct follow *f, struct ulid id, struct err *err)
 {
 	const struct owner_pin *pin;
 	struct cid_view view;
 	bool allowed = false;
 
-	if (!store_find(s->docs->store, owner, id, s->mem, &pin, err))
+	if (!store_find(s->docs->store, f->owner, id, s->mem, &pin, err))
 		return false;
 	if (!pin || pin->mode == PIN_DIRECT || version_state_of(pin) == VERSION_PINNED)
 		return true;
@@ -61,7 +112,7 @@ static bool try_degraded(struct search *s, struct slice owner, struct ulid id, s
 
 		allowed |= use.serves || use.serves_damaged;
 	}
-	if (allowed && s->filter && !s->filter(s->ctx, pin, &allowed, err))
+	if (!check_version(s, f, pin, &allowed, err))
 		return false;
 	s->degraded = allowed ? pin : NULL;
 	return true;
@@ -82,14 +133,21 @@ static bool try_site(struct search *s, const struct follow_listing *listing, str
 {
 	const struct follow_ref ref = { .owner = listing->owner,
 					.name = slice_str(listing->site.text) };
+	const bool is_key = slice_eq(ref.name, s->name);
 	const struct owner_pin *pin = NULL;
 	struct follow *f;
 	bool allowed = false;
 
 	if (!follows_get(s->docs, ref, s->mem, &f, err))
 		return err->code == ERR_CORRUPT;
-	if (!f || !follow_is_site(f) || rank_of_site(f, s->name) < s->site_rank)
+	if (!f || !follow_is_site(f))
+		return !is_key || s->is_held ||
+		       holds_key(s, listing->owner, s->name, &s->is_held, err);
+	s->is_held |= is_key;
+	if (rank_of_site(f, s->name) < s->site_rank)
 		return true;
+	if (!is_key && !deny_has_name(s->docs->store, &f->name, &s->is_denied, err))
+		return false;
 	for (size_t i = f->n_versions; !allowed && i-- > 0;) {
 		if (!store_find(s->docs->store, f->owner, f->versions[i].pin, s->mem, &pin, err))
 			return false;
@@ -98,7 +156,8 @@ static bool try_site(struct search *s, const struct follow_listing *listing, str
 	}
 	if (!allowed)
 		return true;
-	if (s->filter && !s->filter(s->ctx, pin, &allowed, err))
+	allowed = !s->is_denied;
+	if (allowed && s->filter && !s->filter(s->ctx, pin, &allowed, err))
 		return false;
 	s->found = allowed ? pin : NULL;
 	s->is_site = true;
@@ -107,32 +166,59 @@ static bool try_site(struct search *s, const struct follow_listing *listing, str
 }
 
 /* A damaged record of one owner must not hide the others. */
-static bool try_listing(struct search *s, const json_t *body, struct err *err)
+static bool try_follower(struct search *s, const struct follow_listing *listing, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct follow_listing listing;
-	struct err ignored;
+	bool may_serve = true;
 	struct follow *f;
 
-	if (!follow_listing_decode(body, mem, &listing, &ignored))
-		return true;
-	if (*listing.site.text)
-		return try_site(s, &listing, err);
 	if (s->found || s->is_site)
 		return true;
-	if (!follows_get(s->docs, (struct follow_ref){ listing.owner, s->name }, mem, &f, err))
-		return err->code == ERR_CORRUPT;
-	if (!f || f->id != listing.follow_id)
+	if (s->is_held && !holds_key(s, listing->owner, s->name, &may_serve, err))
+		return false;
+	if (!may_serve)
 		return true;
-	if (!servable(s, f->owner, listing.pin, &s->found, err))
+	if (!follows_get(s->docs, (struct follow_ref){ listing->owner, s->name }, mem, &f, err))
+		return err->code == ERR_CORRUPT;
+	if (!f || f->id != listing->follow_id)
+		return true;
+	if (!servable(s, f, listing->pin, &s->found, err))
 		return false;
 	for (size_t i = f->n_versions; !s->found && !s->fallback && i-- > 0;)
-		if (ulid_cmp(&f->versions[i].pin, &listing.pin) != 0 &&
-		    !servable(s, f->owner, f->versions[i].pin, &s->fallback, err))
+		if (ulid_cmp(&f->versions[i].pin, &listing->pin) != 0 &&
+		    !servable(s, f, f->versions[i].pin, &s->fallback, err))
 			return false;
 	if (s->found || s->fallback || s->degraded)
 		return true;
-	return try_degraded(s, f->owner, listing.pin, err);
+	return try_degraded(s, f, listing->pin, err);
+}
+
+static bool search_listings(struct search *s, bool sites_only, struct err *err)
+{
+	const char *after = "";
+
+	for (size_t n = PAGE; n == PAGE && !s->found && !s->is_site;) {
+		CLEANUP(json_decref) json_t *page = NULL;
+
+		if (!documents_list(s->docs, listing_name(s->name, after), PAGE, &page, err))
+			return false;
+		for (void *it = json_object_iter(page); it; it = json_object_iter_next(page, it)) {
+			CLEANUP(arena_free) struct arena *mem = arena_new();
+			struct follow_listing listing;
+
+			after = arena_printf(s->mem, "%s", json_object_iter_key(it));
+			if (!follow_listing_decode(json_object_iter_value(it), mem, &listing,
+						   &(struct err){ 0 }))
+				continue;
+			if (sites_only && !*listing.site.text)
+				return true;
+			if (*listing.site.text ? !try_site(s, &listing, err)
+					       : !try_follower(s, &listing, err))
+				return false;
+		}
+		n = json_object_size(page);
+	}
+	return true;
 }
 
 bool follows_current_pin(const struct documents *docs, struct slice name, follow_filter *filter,
@@ -140,29 +226,52 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 {
 	struct search s = { docs, .filter = filter, .ctx = ctx, .mem = mem };
 	struct ipns_name parsed;
-	const char *after = "";
 	struct err ignored;
 
 	*out = (struct current_version){ 0 };
 	if (!ipns_name_parse(name, &parsed, &ignored))
 		return true;
 	s.name = slice_str(parsed.text);
-	for (size_t n = PAGE; n == PAGE && !s.found && !s.is_site;) {
-		CLEANUP(json_decref) json_t *page = NULL;
-
-		if (!documents_list(docs, listing_name(s.name, after), PAGE, &page, err))
-			return false;
-		for (void *it = json_object_iter(page); it; it = json_object_iter_next(page, it)) {
-			if (!try_listing(&s, json_object_iter_value(it), err))
-				return false;
-			after = arena_printf(mem, "%s", json_object_iter_key(it));
-		}
-		n = json_object_size(page);
-	}
+	if (!deny_has_name(docs->store, &parsed, &s.is_denied, err) ||
+	    (!s.is_denied && !search_listings(&s, false, err)))
+		return false;
 	*out = (struct current_version){ .pin = s.found ? s.found : s.fallback,
 					 .is_site = s.is_site };
 	if (!out->pin)
 		out->pin = s.degraded;
+	out->is_denied = s.is_denied && !out->pin;
+	return true;
+}
+
+struct owners {
+	struct arena *mem;
+	struct slice_list list;
+	size_t cap;
+};
+
+static bool note_owner(void *ctx, struct doc_name name UNUSED, const json_t *body, bool *go_on,
+		       struct err *err UNUSED)
+{
+	struct owners *o = ctx;
+	struct follow_listing listing;
+
+	if (!follow_listing_decode(body, o->mem, &listing, &(struct err){ 0 }))
+		return true;
+	o->list.at = arena_grow(o->mem, o->list.at, o->list.n, &o->cap, sizeof(*o->list.at));
+	o->list.at[o->list.n++] = arena_copy(o->mem, listing.owner);
+	*go_on = o->list.n < FOLLOWS_OWNERS_MAX;
+	return true;
+}
+
+bool follows_listed_owners(const struct documents *docs, const struct ipns_name *name,
+			   struct arena *mem, struct slice_list *out, struct err *err)
+{
+	struct owners owners = { .mem = mem };
+
+	if (!documents_walk(docs, listing_name(slice_str(name->text), ""), note_owner, &owners,
+			    err))
+		return false;
+	*out = owners.list;
 	return true;
 }
 
@@ -282,17 +391,25 @@ bool follows_publish(const struct documents *docs, const struct follow *f,
 	return true;
 }
 
-bool follows_list_site(const struct documents *docs, const struct follow *f,
+bool follows_list_site(const struct documents *docs, struct follow_ref site,
 		       const struct ipns_name *name, bool is_listed, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CLEANUP(json_decref) json_t *body = json_object();
-	const struct doc_name listing = listing_name(
-		slice_str(name->text),
-		arena_printf(mem, SITE_MARK "%s %.*s", f->name.text, SLICE_FMT(f->owner)));
+	CLEANUP(json_decref) json_t *body = NULL;
+	const struct doc_name doc = listing_name(
+		slice_str(name->text), arena_printf(mem, SITE_MARK "%.*s %.*s",
+						    SLICE_FMT(site.name), SLICE_FMT(site.owner)));
+	struct follow_listing listing = { .owner = site.owner };
 	bool changed;
 
-	follow_listing_encode(&(struct follow_listing){ .owner = f->owner, .site = f->name }, body);
-	return is_listed ? documents_create(docs, listing, body, 0, &changed, err)
-			 : documents_delete(docs, listing, &changed, err);
+	if (!is_listed)
+		return documents_delete(docs, doc, &changed, err);
+	if (!ipns_name_parse(site.name, &listing.site, err) ||
+	    !documents_get(docs, doc, &body, err))
+		return false;
+	if (body)
+		return true;
+	body = json_object();
+	follow_listing_encode(&listing, body);
+	return documents_create(docs, doc, body, 0, &changed, err);
 }

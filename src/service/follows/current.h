@@ -7,11 +7,12 @@
  * does not count hides no other.  An owner therefore cannot make a name serve anything older than
  * another owner's own newest version (rule R15).
  *
- * A site (site.h) is listed under its key and its verified domains, and comes before all followers.
+ * A site (site.h) is listed under its key and its verified domains, and comes before all followers.  The listing under its key stays
+ * for as long as the key does, so that no other owner's follow serves a site that was removed.
  *
  * If no version is pinned, a listed one that still has a copy is used, even a damaged copy (rule R20).
  *
- * A lookup takes three reads, and up to four more for each listing that it passes over.
+ * A lookup takes three reads, and up to four more for each listing that it passes over.  A domain that leads through a key takes one more.
  */
 #pragma once
 
@@ -23,6 +24,7 @@ typedef bool follow_filter(void *ctx, const struct owner_pin *pin, bool *allowed
 struct current_version {
 	const struct owner_pin *pin; /* NULL: there is none */
 	bool is_site;
+	bool is_denied; /* there is none because a key is on the deny list */
 };
 
 /* `name` is any spelling that ipns_name_parse() accepts; for other text nothing is found.  Direct pins
@@ -30,6 +32,12 @@ struct current_version {
 bool follows_current_pin(const struct documents *docs, struct slice name, follow_filter *filter,
 			 void *ctx, struct arena *mem, struct current_version *out,
 			 struct err *err) MUST_CHECK;
+
+#define FOLLOWS_OWNERS_MAX 100
+
+/* The first owners that have a listing under `name`, in `mem`.  One may be repeated, or follow it no longer. */
+bool follows_listed_owners(const struct documents *docs, const struct ipns_name *name,
+			   struct arena *mem, struct slice_list *out, struct err *err) MUST_CHECK;
 
 /* Whether any follow of `name` has ever had a pinned version, whatever has become of that.  One read. */
 bool follows_is_listed(const struct documents *docs, const struct ipns_name *name, bool *out,
@@ -51,5 +59,5 @@ bool follows_withdraw(const struct documents *docs, struct slice name, struct fo
 		      struct err *err) MUST_CHECK;
 
 /* Adds or deletes the listing of a site under its key or one of its domains. */
-bool follows_list_site(const struct documents *docs, const struct follow *f,
+bool follows_list_site(const struct documents *docs, struct follow_ref site,
 		       const struct ipns_name *name, bool is_listed, struct err *err) MUST_CHECK;

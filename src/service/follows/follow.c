@@ -43,18 +43,23 @@ bool follow_needs_size(const struct follow *f, const struct cid *cid)
 bool follow_see_target(struct follow *f, const struct follow_target *target)
 {
 	const bool known = is_newest(f, &target->cid);
+	const struct ipns_record last = target->records.n > 0
+						? target->records.at[target->records.n - 1]
+						: (struct ipns_record){ 0 };
 
 	/* A republished record is newer than its copy on another node, but has the same target. */
 	if (ipns_records_cmp(&target->records, &f->records) < 0)
 		return known;
 	ipns_records_merge(&f->records, &target->records);
+	/* A domain may keep its target, and reach it through another key or none. */
+	if (known && strcmp(f->versions[f->n_versions - 1].record.key.text, last.key.text) != 0)
+		f->versions[f->n_versions - 1].record = last;
 	if (!known && exceeds_limit(f, target->claimed_size))
 		f->oversized =
 			(struct sized_cid){ .cid = target->cid, .size = target->claimed_size };
 	if (!known && f->wanted.len == 0 && !follow_is_oversized(f, &target->cid)) {
 		f->wanted = target->cid;
-		f->wanted_record = target->records.n > 0 ? target->records.at[target->records.n - 1]
-							 : (struct ipns_record){ 0 };
+		f->wanted_record = last;
 		f->serial++;
 	}
 	return true;
@@ -71,7 +76,7 @@ void follow_keep_record(struct follow *f, const struct follow_target *target)
 		older->signed_record = (struct signed_record){ 0 };
 }
 
-static const struct follow_version *find(const struct follow *f, const struct ulid *pin)
+const struct follow_version *follow_find_version(const struct follow *f, const struct ulid *pin)
 {
 	for (size_t i = 0; i < f->n_versions; i++)
 		if (ulid_cmp(&f->versions[i].pin, pin) == 0)
@@ -81,7 +86,7 @@ static const struct follow_version *find(const struct follow *f, const struct ul
 
 bool follow_add_version(struct follow *f, int64_t serial, struct ulid pin, int64_t now_us)
 {
-	if (find(f, &pin))
+	if (follow_find_version(f, &pin))
 		return true;
 	if (f->wanted.len == 0 || f->serial != serial || f->n_versions == FOLLOW_VERSIONS_MAX)
 		return false;
@@ -111,7 +116,7 @@ void follow_see_states(struct follow *f, const struct follow *seen)
 	assert(f != seen);
 	for (size_t i = 0; i < f->n_versions; i++) {
 		struct follow_version version = f->versions[i];
-		const struct follow_version *same = find(seen, &version.pin);
+		const struct follow_version *same = follow_find_version(seen, &version.pin);
 
 		version.state = same ? same->state : VERSION_FETCHING;
 		version.size = same ? same->size : 0;

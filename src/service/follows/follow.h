@@ -64,6 +64,11 @@ enum version_state version_state_of(const struct owner_pin *pin);
 void follow_see_pin(const struct follow *f, struct follow_version *version,
 		    const struct owner_pin *pin);
 
+#define FOLLOW_NAME_DENIED "the name is on the deny list"
+
+/* The version that has that pin, or NULL. */
+const struct follow_version *follow_find_version(const struct follow *f, const struct ulid *pin);
+
 /* The newest version that is not dropped, or NULL. */
 const struct follow_version *follow_newest(const struct follow *f);
 

@@ -185,13 +185,24 @@ static bool is_upgraded(const struct publishing *p, struct pins_result *result)
 	return is_done(result);
 }
 
+static bool check_name(const struct publishing *p, const struct ipns_name *name,
+		       struct pins_result *result, struct err *err)
+{
+	bool is_denied;
+
+	return deny_has_name(p->vault.docs.store, name, &is_denied, err) &&
+	       (!is_denied || refuse(result, PINS_DENIED, FOLLOW_NAME_DENIED));
+}
+
 bool publish_import_key(struct publishing *p, const struct ipns_key *key,
 			struct pins_result *result, struct err *err)
 {
 	const struct ipns_name name = ipns_key_name(key);
 	struct site_key stored;
 
-	if (is_upgraded(p, result) && !check_new_key(p, name.text, result, err))
+	if (is_upgraded(p, result) && !check_name(p, &name, result, err))
+		return false;
+	if (is_done(result) && !check_new_key(p, name.text, result, err))
 		return false;
 	if (!is_done(result))
 		return true;
@@ -261,6 +272,10 @@ bool publish_begin(struct publishing *p, struct pins_result *result, struct err 
 		return false;
 	if (key && !site_key_open(&p->vault, &p->ref, &(struct ipns_key){ 0 }, err))
 		return false;
+	if (key && !check_name(p, &key->name, result, err))
+		return false;
+	if (!is_done(result))
+		return true;
 	next = p->f ? copy_of(p->f, p->mem) : new_site(p);
 	if (next->n_versions >= FOLLOW_VERSIONS_MAX - 1)
 		return refuse(result, PINS_QUOTA,
@@ -311,7 +326,7 @@ static bool change_site(struct publishing *p, struct decision_step *d, struct pi
 	bool found;
 
 	if (!recovery_read(docs, p->mem, &holds, err) ||
-	    !follows_list_site(docs, p->f, &p->f->name, true, err))
+	    !follows_list_site(docs, follow_ref_of(p->f), &p->f->name, true, err))
 		return false;
 	d->call = (struct site_call){ .now_us = clock_wall_us(docs->clock), .epoch = holds.epoch };
 	if (!follows_change(docs, p->f, decide, d, p->mem, &found, err))
@@ -319,7 +334,7 @@ static bool change_site(struct publishing *p, struct decision_step *d, struct pi
 	for (const struct site_domain *old = before.domains;
 	     old < before.domains + before.n_domains; old++)
 		if (!site_find_domain(&p->f->site, old->name.text) &&
-		    !follows_list_site(docs, p->f, &old->name, false, err))
+		    !follows_list_site(docs, follow_ref_of(p->f), &old->name, false, err))
 			return false;
 	if (!found)
 		d->verdict = SITE_OVERTAKEN;

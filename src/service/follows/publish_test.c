@@ -1,5 +1,6 @@
 #include "service/follows/publish.h"
 
+#include "service/deny.h"
 #include "service/follows/rig_test.h"
 #include "service/recovery.h"
 #include "service/restored.h"
@@ -178,6 +179,102 @@ static void after_a_restore_a_renewal_waits_for_the_network(void **state)
 	assert_true(after(r, US_PER_H)->site.sequence > sequence);
 }
 
+/* The content that a name serves; 0: none; !: it is denied. */
+static int served(struct rig *r, const char *name)
+{
+	struct current_version current = { 0 };
+
+	MUST(follows_current_pin(&r->by.docs, slice_str(name), NULL, NULL, r->s.mem, &current,
+				 &err));
+	return current.pin ? current.pin->cid.ptr[4] : current.is_denied ? '!' : 0;
+}
+
+/* Has bob check a name, which leads to `a` through `key`, or through none. */
+static void check_as_bob(struct rig *r, const char *name, const struct ipns_name *key)
+{
+	const struct follow_ref ref = { .owner = SLICE_LIT("bob"), .name = slice_str(name) };
+
+	rig_publish(r, 'a', key != NULL);
+	if (key)
+		r->answer.target.records.at[0].key = *key;
+	for (int i = 0; i < 2; i++) {
+		r->s.now += FOLLOW_EVERY_US;
+		MUST(follow_visit(&r->by, ref, &(int64_t){ 0 }, &err));
+		fetch(r, 'a');
+	}
+}
+
+static const struct follow *site_that_bob_follows(struct rig *r)
+{
+	const struct follow *f = publish(r, 'a');
+
+	rig_follow(r, "bob", f->name.text, 1);
+	rig_follow(r, "bob", NAME, 1);
+	check_as_bob(r, f->name.text, &f->name);
+	check_as_bob(r, NAME, &f->name);
+	assert_int_equal(served(r, NAME), 'a');
+	return f;
+}
+
+static void no_follower_serves_a_removed_site_while_its_key_is_held(void **state)
+{
+	struct rig *r = *state;
+	const struct follow *f = site_that_bob_follows(r);
+	struct follow *last = NULL;
+
+	MUST(follows_remove(&r->by.docs, follow_ref_of(f), r->s.mem, &(bool){ false }, &last,
+			    &err) &&
+	     site_withdraw(&r->by.docs, last, &err));
+	assert_int_equal(served(r, f->name.text), 0);
+	assert_int_equal(served(r, NAME), 0);
+	check_as_bob(r, NAME, NULL); /* the domain has left the site */
+	assert_int_equal(served(r, NAME), 'a');
+	MUST(site_key_delete(&r->by.docs, &docs, &(bool){ false }, &err));
+	assert_int_equal(served(r, f->name.text), 'a');
+}
+
+static void the_listing_that_the_previous_release_has_deleted_comes_back(void **state)
+{
+	struct rig *r = *state;
+	const struct follow *f = site_that_bob_follows(r);
+	const struct signing vault = site_vault(r->by.access);
+	struct follow *last = NULL;
+
+	MUST(follows_remove(&r->by.docs, follow_ref_of(f), r->s.mem, &(bool){ false }, &last,
+			    &err) &&
+	     follows_list_site(&r->by.docs, follow_ref_of(f), &f->name, false, &err));
+	assert_int_equal(served(r, f->name.text), 'a');
+	MUST(site_keys_refresh(&vault, &err));
+	assert_int_equal(served(r, f->name.text), 0);
+}
+
+static void a_denied_name_is_not_served_signed_or_published_to(void **state)
+{
+	struct rig *r = *state;
+	const struct follow *f = site_that_bob_follows(r);
+	const int64_t sequence = after(r, US_PER_H)->site.sequence;
+	const unsigned puts = network.puts;
+	struct publishing p = publishing_of(r);
+	struct pins_result result = { 0 };
+	struct deny_key key;
+	struct cid cid = { 0 };
+
+	MUST(deny_parse_target(slice_str(arena_printf(r->s.mem, "/ipns/%s", f->name.text)), &cid,
+			       &err));
+	key = deny_key_of(&cid, DENY_MULTIHASH);
+	MUST(deny_add(r->s.store, &(struct deny){ .digest = deny_key_slice(&key) }, r->s.mem,
+		      &(bool){ false }, &err));
+	assert_int_equal(served(r, f->name.text), '!');
+	assert_int_equal(served(r, NAME), '!');
+	assert_int_equal(after(r, 2 * US_PER_DAY)->site.sequence, sequence);
+	assert_int_equal(network.puts, puts);
+	MUST(publish_begin(&p, &result, &err));
+	assert_int_equal(result.outcome, PINS_DENIED);
+	MUST(deny_remove(r->s.store, deny_key_slice(&key), r->s.mem, &(bool){ false }, &err));
+	assert_true(after(r, US_PER_H)->site.sequence > sequence);
+	assert_int_equal(served(r, NAME), 'a');
+}
+
 #define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, rig_tear_down)
 
 int main(void)
@@ -187,6 +284,9 @@ int main(void)
 		TEST(the_loser_of_two_first_calls_leaves_no_pin),
 		TEST(a_record_is_put_every_few_hours_and_never_expires),
 		TEST(after_a_restore_a_renewal_waits_for_the_network),
+		TEST(no_follower_serves_a_removed_site_while_its_key_is_held),
+		TEST(the_listing_that_the_previous_release_has_deleted_comes_back),
+		TEST(a_denied_name_is_not_served_signed_or_published_to),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,7 @@
 #include "service/follows/site_keys.h"
 
+#include "service/follows/current.h"
+
 #define BUCKETS 16
 
 static struct doc_name bucket_name(unsigned bucket, struct arena *mem)
@@ -101,6 +103,24 @@ static enum doc_step edit_key(void *ctx, struct doc_edit *edit)
 	return DOC_PUT;
 }
 
+static bool set_listed(const struct documents *docs, struct slice owner,
+		       const struct ipns_name *key, bool is_listed, struct err *err)
+{
+	return follows_list_site(
+		docs, (struct follow_ref){ .owner = owner, .name = slice_str(key->text) }, key,
+		is_listed, err);
+}
+
+bool site_key_index(const struct documents *docs, struct slice key, const json_t *body,
+		    struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct site_key stored;
+
+	return decode(body, mem, &stored, err) &&
+	       set_listed(docs, slice_cut(&key, ' '), &stored.name, true, err);
+}
+
 bool site_key_put(const struct signing *vault, const struct site_ref *ref,
 		  const struct ipns_key *key, struct arena *mem, struct site_key *out,
 		  struct err *err)
@@ -110,7 +130,7 @@ bool site_key_put(const struct signing *vault, const struct site_ref *ref,
 	if (!documents_edit(&vault->docs, name_of(ref, mem), edit_key, &change, err))
 		return false;
 	*out = change.result;
-	return true;
+	return set_listed(&vault->docs, ref->owner, &out->name, true, err);
 }
 
 bool site_key_keep_counters(const struct documents *docs, const struct site_ref *ref,
@@ -126,7 +146,12 @@ bool site_key_delete(const struct documents *docs, const struct site_ref *ref, b
 		     struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct site_key *key = NULL;
 
+	if (!site_key_get(docs, ref, mem, &key, err) && err->code != ERR_CORRUPT)
+		return false;
+	if (key && *key->name.text && !set_listed(docs, ref->owner, &key->name, false, err))
+		return false;
 	return documents_delete(docs, name_of(ref, mem), found, err);
 }
 
@@ -178,6 +203,9 @@ static bool refresh_key(void *ctx, struct doc_name name, const json_t *body, boo
 
 	if (!decode(body, mem, &stored, &(struct err){ 0 }))
 		return true;
+	/* Release 0.5.0 deletes the listing with the site. */
+	if (!site_key_index(&vault->docs, name.key, body, err))
+		return false;
 	if (stored.key_version >= secrets_current(vault->secrets, SECRET_TOTP_KEY).version ||
 	    !decrypt(vault, &stored, &key))
 		return true;

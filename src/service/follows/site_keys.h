@@ -27,6 +27,10 @@ bool site_key_put(const struct signing *vault, const struct site_ref *ref,
 		  const struct ipns_key *key, struct arena *mem, struct site_key *out,
 		  struct err *err) MUST_CHECK;
 
+/* Lists a stored key under its name (current.h).  `key` and `body` are those of its document. */
+bool site_key_index(const struct documents *docs, struct slice key, const json_t *body,
+		    struct err *err) MUST_CHECK;
+
 /* Keeps the sequence and the version number of a site that is removed, for the next site with its key. */
 bool site_key_keep_counters(const struct documents *docs, const struct site_ref *ref,
 			    const struct site *removed, struct err *err) MUST_CHECK;
@@ -39,5 +43,5 @@ bool site_key_delete(const struct documents *docs, const struct site_ref *ref, b
 bool site_keys_list(const struct documents *docs, struct slice owner, struct arena *mem,
 		    struct pair_list *out, struct err *err) MUST_CHECK;
 
-/* Encrypts all keys again that are under an earlier totp_key. */
+/* Encrypts all keys again that are under an earlier totp_key, and adds missing listings. */
 bool site_keys_refresh(const struct signing *vault, struct err *err) MUST_CHECK;

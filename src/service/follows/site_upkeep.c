@@ -1,5 +1,6 @@
 #include "service/follows/site_upkeep.h"
 
+#include "service/deny.h"
 #include "service/follows/current.h"
 #include "service/recovery.h"
 
@@ -64,10 +65,15 @@ static bool sign_if_due(struct site_upkeep *u, bool renews, struct err *err)
 {
 	struct signer s = { .u = u, .renews = renews };
 	const struct site_ref ref = ref_of(u->f);
+	bool is_denied;
 
 	if (!recovery_read(&u->vault.docs, u->mem, &s.holds, err))
 		return false;
 	if (!is_due(&s, u->f))
+		return true;
+	if (!deny_has_name(u->vault.docs.store, &u->f->name, &is_denied, err))
+		return false;
+	if (is_denied)
 		return true;
 	if (site_key_open(&u->vault, &ref, &s.key, err))
 		return change(u, sign, &s, err);
@@ -117,7 +123,7 @@ static bool check_domain(struct site_upkeep *u, const struct site_network *netwo
 	    !change(u, note_dnslink, &c, err))
 		return false;
 	domain = site_find_domain(&u->f->site, c.name.text);
-	return follows_list_site(&u->vault.docs, u->f, &c.name,
+	return follows_list_site(&u->vault.docs, follow_ref_of(u->f), &c.name,
 				 !u->is_removed && domain && domain->verified_at > 0, err);
 }
 
@@ -201,12 +207,21 @@ bool site_check(struct site_upkeep *u, const struct site_network *network, bool 
 		struct err *err)
 {
 	enum follow_problem problem;
+	bool is_denied;
 
-	if (!follows_list_site(&u->vault.docs, u->f, &u->f->name, true, err))
+	if (!follows_list_site(&u->vault.docs, follow_ref_of(u->f), &u->f->name, true, err))
 		return false;
 	for (size_t i = 0; i < u->f->site.n_domains; i++)
 		if (!check_domain(u, network, i, err))
 			return false;
+	if (!deny_has_name(u->vault.docs.store, &u->f->name, &is_denied, err))
+		return false;
+	if (is_denied) {
+		u->problem = FOLLOW_REFUSED;
+		u->error = FOLLOW_NAME_DENIED;
+		u->detail = NULL;
+		return true;
+	}
 	if (!renew_if_due(u, network, is_forced, err))
 		return false;
 	problem = site_problem(u->f, u->mem, &u->error);
@@ -222,8 +237,8 @@ bool site_withdraw(const struct documents *docs, const struct follow *last, stru
 	const struct site_ref ref = ref_of(last);
 
 	for (size_t i = 0; i < last->site.n_domains; i++)
-		if (!follows_list_site(docs, last, &last->site.domains[i].name, false, err))
+		if (!follows_list_site(docs, follow_ref_of(last), &last->site.domains[i].name,
+				       false, err))
 			return false;
-	return follows_list_site(docs, last, &last->name, false, err) &&
-	       site_key_keep_counters(docs, &ref, &last->site, err);
+	return site_key_keep_counters(docs, &ref, &last->site, err);
 }

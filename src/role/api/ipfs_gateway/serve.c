@@ -257,6 +257,8 @@ static bool serve_target(struct serving *s, struct err *err)
 		return serving_probe(s);
 	if (!find_root(s, &version, err))
 		return false;
+	if (version.is_denied)
+		return serving_gone(s);
 	if (s->root.len == 0)
 		return version.capped ? serving_capped(s) : serving_not_found(s);
 	if (!screen_cid(s, &s->root, &denied, err))

@@ -1,7 +1,10 @@
 /* The pins and the kept content that a new entry of the deny list concerns. */
 #include "base/log.h"
+#include "model/peer_id.h"
 #include "role/api/pin_json.h"
+#include "role/api/v1/v1_billing.h"
 #include "role/api/v1/v1_deny.h"
+#include "service/follows/current.h"
 #include "store/kept.h"
 
 #define NAMED_MAX 100
@@ -113,14 +116,41 @@ static void write_hits(struct json_writer *w, const char *name, const struct hit
 	json_end_array(w);
 }
 
+/* The follows of a key that the caller may read, among those that have or had a pinned version. */
+static bool write_follows(struct call *c, const struct cid *cid, struct json_writer *w,
+			  struct err *err)
+{
+	const struct ipns_name name = ipns_name_of_peer(cid_multihash(cid));
+	struct slice_list owners, readable = { 0 };
+
+	if (!follows_listed_owners(DOCS(c), &name, c->mem, &owners, err))
+		return false;
+	readable.at = owners.at;
+	for (size_t i = 0; i < owners.n; i++) {
+		bool may;
+
+		if (!call_may(c, ACTION_PINS_READ, owners.at[i], &may, err))
+			return false;
+		if (may)
+			readable.at[readable.n++] = owners.at[i];
+	}
+	json_key_cstr(w, "ipns_name", name.text);
+	json_key_strings(w, "followers", readable);
+	return true;
+}
+
 void v1_write_deny_hits(struct call *c, const struct deny *row, struct json_writer *w)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct search found = { .mem = mem };
 	struct err err = { 0 };
+	struct cid cid;
 
-	if (row->cid.len == 0)
+	if (row->cid.len == 0 || !cid_decode(row->cid, &cid, &err))
 		return;
+	if (cid_codec(&cid) == CODEC_LIBP2P_KEY && cid_multihash(&cid).len <= PEER_ID_MAX &&
+	    !write_follows(c, &cid, w, &err))
+		log_err(LOG_WARN, &err, "cannot list the follows of a denied name");
 	if (!find_hits(c, row->cid, &found, &err)) {
 		log_err(LOG_WARN, &err, "cannot count the pins of a denied CID");
 		return;

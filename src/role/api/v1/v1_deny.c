@@ -82,7 +82,7 @@ bool v1_read_deny(struct call *c, const json_t *body, struct arena *mem, struct 
 	if (!in.cid.ptr == !in.digest.ptr)
 		return err_set(err, ERR_INVALID, "set either cid or digest");
 	if (in.cid.ptr) {
-		if (!cid_parse(in.cid, cid, NULL, err))
+		if (!deny_parse_target(in.cid, cid, err))
 			return false;
 		*key = deny_key_of(cid, DENY_MULTIHASH);
 		row->cid = cid_slice(cid);
@@ -129,7 +129,7 @@ static size_t keys_named(struct slice text, struct deny_key keys[DENY_KINDS])
 
 	if (deny_key_parse(text, &keys[0], &ignored))
 		return 1;
-	if (!cid_parse(text, &cid, NULL, &ignored))
+	if (!deny_parse_target(text, &cid, &ignored))
 		return 0;
 	for (int kind = 0; kind < DENY_KINDS; kind++)
 		keys[kind] = deny_key_of(&cid, (enum deny_kind)kind);

@@ -8,6 +8,7 @@
 #include "role/api/v1/follow_json.h"
 #include "role/api/v1/v1_billing.h"
 #include "role/api/v1/v1_sites.h"
+#include "service/deny.h"
 #include "service/follows/author.h"
 #include "service/pins/gateway_default.h"
 #include "service/pins/pin_ask.h"
@@ -201,7 +202,7 @@ bool v1_add_follow(struct call *c, struct err *err)
 	struct follow *f = arena_new_of(c->mem, struct follow);
 	char every[DURATION_TEXT_MAX];
 	enum follow_put outcome;
-	bool go;
+	bool go, is_denied;
 
 	if (!doc)
 		return true;
@@ -213,6 +214,10 @@ bool v1_add_follow(struct call *c, struct err *err)
 	f->author = follow_author_of(&c->who, c->address, f->created_at);
 	duration_text(f->every_us, every);
 	c->target = arena_printf(c->mem, "%s every %s keep %" PRId64, f->name.text, every, f->keep);
+	if (!deny_has_name(o->store, &f->name, &is_denied, err))
+		return false;
+	if (is_denied)
+		return reply_error(c, API_DENIED, FOLLOW_NAME_DENIED);
 	if (!take_gateway_default(c, f, err) || !admit(c, f, &go, err) ||
 	    (go && !follows_put(DOCS(c), f, o->follows.max, &outcome, err)))
 		return false;
