@@ -67,3 +67,30 @@ bool missing_search(struct download *d, const struct cid *root, enum pin_mode mo
 	survey_free(&s.survey);
 	return ok;
 }
+
+bool missing_find_link(struct download *d, const struct cid *root, enum pin_mode mode,
+		       const struct cid *wanted, struct containment *out, struct err *err)
+{
+	const int64_t until_us = failover_now_us(&d->source.failover) + CONTAINS_SEARCH_US;
+	struct survey survey = survey_start(root, CONTAINS_BLOCKS_MAX);
+	const struct survey_block *block = survey_next(&survey);
+	bool ok = true;
+
+	*out = (struct containment){ 0 };
+	for (; ok && block; block = survey_next(&survey)) {
+		struct slice bytes;
+
+		out->is_found = slice_eq(cid_multihash(&block->cid), cid_multihash(wanted));
+		if (out->is_found || failover_now_us(&d->source.failover) > until_us)
+			break;
+		if (block->is_leaf || mode == PIN_DIRECT)
+			continue;
+		if (block_source_get(&d->source, &block->cid, false, &bytes, err))
+			survey_give(&survey, bytes);
+		else
+			ok = download_fault(d) == CONTENT_ABSENT;
+	}
+	out->is_complete = out->is_found || !(block || survey.is_cut || survey.is_unsure);
+	survey_free(&survey);
+	return ok;
+}

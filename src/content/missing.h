@@ -1,4 +1,4 @@
-/* missing.h -- names the first blocks of a DAG that no holder has, offline and within limits (rule R20). */
+/* missing.h -- searches a DAG for the blocks that no holder has, or for one link, offline and within limits (rule R20). */
 #pragma once
 
 #include "content/download.h"
@@ -20,3 +20,16 @@ struct missing_blocks {
 /* Searches in place of a download, whose arena holds the paths.  It does not look below a denied block. */
 bool missing_search(struct download *d, const struct cid *root, enum pin_mode mode,
 		    struct missing_blocks *out, struct err *err) MUST_CHECK;
+
+#define CONTAINS_BLOCKS_MAX 250000
+#define CONTAINS_SEARCH_US  (20 * US_PER_S)
+
+struct containment {
+	bool is_found;    /* the root or a link has the multihash */
+	bool is_complete; /* it was found, or all links of the blocks that have arrived were seen */
+};
+
+/* Searches the blocks that the holders have for a link to `wanted`, in place of a download.  It reads no leaf. */
+bool missing_find_link(struct download *d, const struct cid *root, enum pin_mode mode,
+		       const struct cid *wanted, struct containment *out,
+		       struct err *err) MUST_CHECK;

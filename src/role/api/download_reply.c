@@ -157,6 +157,26 @@ static bool reply_missing_blocks(const struct downloading *d, struct err *err)
 	return reply_json(d->c, 200);
 }
 
+static bool reply_containment(struct call *c, struct containment found)
+{
+	struct json_writer w = reply_writer(c);
+
+	json_begin_object(&w);
+	json_key_bool(&w, "contains", found.is_found);
+	json_key_bool(&w, "complete", found.is_complete);
+	json_end_object(&w);
+	return reply_json(c, 200);
+}
+
+static bool reply_contains(const struct downloading *d, struct err *err)
+{
+	struct containment found;
+
+	return missing_find_link(d->download, &d->root, (enum pin_mode)d->pin->mode, &d->ask.wanted,
+				 &found, err) &&
+	       reply_containment(d->c, found);
+}
+
 static struct byte_range range_of(const struct call *c, const char *etag, uint64_t size)
 {
 	const struct slice *range = http_header_get(c->req, "Range");
@@ -302,6 +322,8 @@ static bool reply_content(struct downloading *d, struct err *err)
 
 	if (d->ask.stat == STAT_MISSING)
 		return reply_missing_blocks(d, err);
+	if (d->ask.stat == STAT_CONTAINS)
+		return reply_contains(d, err);
 	if (!download_find(d->download, &d->root, d->ask.path, &node, err))
 		return false;
 	if (node.type == DAG_ABSENT || !is_expected(&d->ask, &node))
@@ -367,7 +389,9 @@ static bool awaits_fetch(const struct downloading *d)
 {
 	if (holders_have(d->holders, HOLDER_WHOLE) || holders_have(d->holders, HOLDER_DAMAGED))
 		return false;
-	return is_new(d) && d->pin->status != STATUS_FAILED && d->ask.stat != STAT_MISSING;
+	if (d->ask.stat == STAT_MISSING || d->ask.stat == STAT_CONTAINS)
+		return false;
+	return is_new(d) && d->pin->status != STATUS_FAILED;
 }
 
 /* Kubo's pin/add returns when the content is there, so its clients read at once.  The slot that is held
@@ -384,6 +408,12 @@ static bool await_holders(struct downloading *d, struct err *err)
 
 static bool reply_no_holder(const struct downloading *d)
 {
+	if (d->ask.stat == STAT_CONTAINS)
+		return reply_containment(
+			d->c,
+			(struct containment){ .is_found = slice_eq(cid_multihash(&d->root),
+								   cid_multihash(&d->ask.wanted)),
+					      .is_complete = true });
 	return reply_error(d->c, API_CONFLICT,
 			   arena_printf(d->c->mem,
 					"no node has a whole copy of this pin; its status is %s",
@@ -404,6 +434,7 @@ static bool serve(struct downloading *d, struct err *err)
 	if (d->holders.n == 0)
 		return reply_no_holder(d);
 	failover.left = d->holders;
+	d->screened &= d->ask.stat != STAT_CONTAINS; /* it must look below denied blocks too */
 	d->download = download_new(failover, d->screened ? store : NULL, d->c->mem);
 	return reply_content(d, err) || reply_unserved(d, err);
 }
@@ -478,7 +509,7 @@ bool download_reply(struct call *c, const struct download_ask *ask, struct err *
 {
 	static const struct relay_ops ops = { begin, refuse, read_piece, close_download };
 	struct downloading *d = arena_new_of(c->mem, struct downloading);
-	bool refused;
+	bool refused = false;
 
 	*d = (struct downloading){
 		.c = c,
@@ -498,8 +529,9 @@ bool download_reply(struct call *c, const struct download_ask *ask, struct err *
 	if (!d->pin)
 		return ask->by_link ? reply_error(c, API_NOT_FOUND, "the pin has been removed")
 				    : reply_missing(c, "pin");
-	if (!cid_decode(d->pin->cid, &d->root, err) || !refuse_denied(c, &d->root, &refused, err) ||
-	    !find_holders(d, err))
+	if (!cid_decode(d->pin->cid, &d->root, err) || !find_holders(d, err))
+		return false;
+	if (ask->stat != STAT_CONTAINS && !refuse_denied(c, &d->root, &refused, err))
 		return false;
 	if (refused)
 		return true;

@@ -4,7 +4,7 @@
 #include "content/download.h"
 #include "role/api/call.h"
 
-enum download_stat { STAT_NONE, STAT_NODE, STAT_KUBO_BLOCK, STAT_MISSING };
+enum download_stat { STAT_NONE, STAT_NODE, STAT_KUBO_BLOCK, STAT_MISSING, STAT_CONTAINS };
 
 struct download_ask {
 	struct ulid id;
@@ -15,6 +15,7 @@ struct download_ask {
 	bool as_kubo;              /* reply as Kubo's RPC API does */
 	struct cid
 		expected; /* what the path must lead to, if the client has named that CID; else its length is 0 */
+	struct cid wanted;                                /* for STAT_CONTAINS */
 	void (*see_piece)(void *ctx, struct slice piece); /* of the body; may be NULL */
 	void *see_ctx;
 };

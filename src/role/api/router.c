@@ -379,11 +379,11 @@ static void handle(void *ctx, struct http_request *req, struct http_response *re
 static bool waits_for_node(const struct route *route)
 {
 	static route_handler *const readers[] = {
-		v1_pin_content,    v1_pin_stat,    v1_pin_entries,   v1_download,
-		proxy_cat,         proxy_get,      proxy_ls,         proxy_block_get,
-		proxy_block_stat,  proxy_dag_get,  proxy_dag_export, proxy_dag_stat,
-		proxy_files_stat,  v1_pin_missing, v1_add_settings,  v1_system,
-		v1_remove_offsite,
+		v1_pin_content,    v1_pin_stat,     v1_pin_entries,   v1_download,
+		proxy_cat,         proxy_get,       proxy_ls,         proxy_block_get,
+		proxy_block_stat,  proxy_dag_get,   proxy_dag_export, proxy_dag_stat,
+		proxy_files_stat,  v1_pin_missing,  v1_add_settings,  v1_system,
+		v1_remove_offsite, v1_pin_contains,
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(readers); i++)

@@ -23,6 +23,7 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/pins/{id}/stat", ACTION_PINS_READ, false, v1_pin_stat },
 	{ METHOD_GET, "/v1/pins/{id}/entries", ACTION_PINS_READ, false, v1_pin_entries },
 	{ METHOD_GET, "/v1/pins/{id}/missing", ACTION_PINS_READ, false, v1_pin_missing },
+	{ METHOD_GET, "/v1/pins/{id}/contains", ACTION_PINS_READ, false, v1_pin_contains },
 	{ METHOD_POST, "/v1/pins/{id}/links", ACTION_PINS_READ, false, v1_create_download_link,
 	  REPEAT_NEVER },
 	{ METHOD_GET, "/v1/downloads/{token}", ACTION_SIGN_IN, false, v1_download },

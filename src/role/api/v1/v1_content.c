@@ -83,6 +83,19 @@ bool v1_pin_missing(struct call *c, struct err *err)
 	return !call_ulid(c, &ask.id) || download_reply(c, &ask, err);
 }
 
+bool v1_pin_contains(struct call *c, struct err *err)
+{
+	struct download_ask ask = { .path = SLICE_LIT(""), .stat = STAT_CONTAINS };
+
+	struct slice cid;
+
+	if (!query_one(c->req->query, "cid", c->mem, &cid, err))
+		return false;
+	if (!cid_parse(cid, &ask.wanted, NULL, err))
+		return err_wrap(err, "cid");
+	return !call_ulid(c, &ask.id) || download_reply(c, &ask, err);
+}
+
 /* ---- links ---- */
 
 struct link { /* what its token holds beside its creator */
