@@ -31,6 +31,10 @@
 	{ "since", "TIME|DURATION", \
 	  "Only pins that ended since this time or within this duration, such as 2h." }
 /* Options of pin ls and pin rm. */
+#define PIN_CONTAINS                                                                        \
+	{ "contains", "CID",                                                                \
+	  "Only pins that have this CID at any depth. It searches each pin that the other " \
+	  "filters match." }
 #define PIN_FILTERS                                                                                \
 	{ "cid", "CID", "Only pins of this CID; may be repeated." },                               \
 		{ "status", "queued|pinning|pinned|failed|expiring",                               \
@@ -205,6 +209,7 @@ const struct command commands[] = {
 		       { "verbose", NULL, "With -, print the id and CID of every pin." } } },
 	{ "pin ls", "[CID...]", "List pins, newest first.", NULL, cmd_pin_ls, 0, MANY, TO_SERVER,
 	  .options = { PIN_FILTERS,
+		       PIN_CONTAINS,
 		       { "all-owners", NULL,
 			 "List the pins of all owners. Requires a role for all owners." },
 		       { "limit", "N", "Maximum number of rows. Default: 100." },
@@ -259,6 +264,7 @@ const struct command commands[] = {
 	  cmd_pin_rm, 0, MANY, TO_SERVER,
 	  .options = { { "all", NULL, "Remove all of the owner's pins of each CID argument." },
 		       PIN_FILTERS,
+		       PIN_CONTAINS,
 		       ALL_OWNERS_OPTION("Apply the filters to all owners. Requires a role for all owners."),
 		       { "dry-run", NULL, "List the pins that match the filters, and remove none." },
 		       { "redundant", NULL,
@@ -284,6 +290,13 @@ const struct command commands[] = {
 		       PIN_EXPIRES,
 		       { "dry-run", NULL, "List the pins, and restore none." },
 		       { "timeout", "DURATION", "How long to wait for them. Default: until none has come back for 30s." } } },
+	{ "pin hand-back", "", "Give the entries of lost+found back to their former owners.",
+	  "After a restore, the off-site copy names the owner of each pin that is newer than the backup. Each gets a new pin, "
+	  "with the gateway off, and its entry ends once that is pinned. No owner is created, and an owner that is newer than "
+	  "the pin gets nothing. The exit code is 1 if an entry is kept.",
+	  cmd_pin_hand_back, TO_SERVER,
+	  .options = { { "dry-run", NULL, "List the entries and what would happen, and change nothing." },
+		       { "timeout", "DURATION", "How long to wait for the pins. Default: until none has arrived for 30s." } } },
 
 	{ "follow add", "NAME", "Keep the target of an IPNS or DNSLink name pinned.",
 	  "Each new target becomes a pin with these options and your rights. The oldest version is "
@@ -755,15 +768,16 @@ const struct command commands[] = {
 		       { "disabled", "true|false", "Refuse to create or change this owner's pins. "
 		                                   "It can still read and remove them." } } },
 
-	{ "deny add", "CID|DIGEST... | -", "Add content to the deny list.",
+	{ "deny add", "CID|KEY|DIGEST... | -", "Add content or an IPNS name to the deny list.",
 	  "Denied content is no longer fetched, and its unfinished pins fail. Existing copies stay "
-	  "until their pins are removed; the pins of each CID are counted and listed. DIGEST is the SHA-256 of a multihash in hex, or a // rule "
+	  "until their pins are removed; the pins of each CID are counted and listed. "
+	  "An IPNS KEY is no longer served, followed, signed or published to. DIGEST is the SHA-256 of a multihash in hex, or a // rule "
 	  "of the IPFS compact denylist format. With -, stdin is such a denylist (for example Bad "
 	  "Bits) or any list that `pin add -` reads; skipped rules are reported.",
 	  cmd_deny_add, 1, MANY, TO_SERVER,
 	  .options = { { "reason", "TEXT", "Reason, shown to owners whose pins are refused." } } },
 	{ "deny ls", "", "List the deny list.", NULL, cmd_deny_ls, TO_SERVER },
-	{ "deny rm", "CID|DIGEST...", "Remove content from the deny list.",
+	{ "deny rm", "CID|KEY|DIGEST...", "Remove content from the deny list.",
 	  "Pins that were blocked by the entry resume automatically.", cmd_deny_rm, 1, MANY,
 	  TO_SERVER },
 

@@ -176,6 +176,7 @@ enum exit_code cmd_clock_confirm(struct invocation *in);
 
 /* pin_removed.c */
 enum exit_code cmd_pin_restore(struct invocation *in);
+enum exit_code cmd_pin_hand_back(struct invocation *in);
 
 /* cmd_resume.c */
 enum exit_code cmd_resume(struct invocation *in);

@@ -40,6 +40,7 @@ static const struct {
 	{ "pin rm", "pinfold pin rm --owner lost+found --redundant --dry-run" },
 	{ "pin restore", "pinfold pin restore report.pdf" },
 	{ "pin restore", "pinfold pin restore --since 2h --dry-run" },
+	{ "pin hand-back", "pinfold pin hand-back --dry-run" },
 	{ "follow add", "pinfold follow add example.org --every 5m --keep 3 --wait" },
 	{ "gateway default", "pinfold gateway default off --owner acme" },
 	{ "publish", "pinfold publish dist --name docs" },

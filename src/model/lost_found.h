@@ -21,6 +21,10 @@ static inline bool request_is_entry(const struct request *r)
 	return r->create && owner_is_lost_found(r->create->owner);
 }
 
+/* The metadata of an entry that stands for a pin of the off-site index. */
+#define META_FORMER_ID    "former_id"
+#define META_FORMER_OWNER "former_owner"
+
 #define ENTRY_TAG_OFFSITE "offsite" /* the off-site copy has its content, and is to supply it */
 
 /* Whether the request only keeps the copies that exist.  An entry from the off-site copy is placed like a pin. */

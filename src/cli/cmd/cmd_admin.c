@@ -4,6 +4,7 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/deny_hits.h"
 #include "cli/cmd/key_grant.h"
+#include "cli/cmd/site_notes.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
@@ -260,6 +261,8 @@ enum exit_code cmd_deny_add(struct invocation *in)
 			say_outcome_for(in, in->args[i]);
 			fflush(stdout);
 			deny_hits_add(&hits, reply);
+			site_notes_for_pins(&client, json_object_get(reply, "pins"));
+			site_notes_for_name(&client, reply);
 		}
 		worst = code ? code : worst;
 	}

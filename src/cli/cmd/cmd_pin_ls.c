@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_contains.h"
 #include "cli/cmd/pin_kept.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
@@ -102,7 +103,7 @@ enum exit_code pin_pages_at(struct client *client, const char *path, const char 
 	return code;
 }
 
-static enum exit_code list_pages(struct client *client, size_t left)
+static enum exit_code list_pages(struct client *client, size_t left, uint64_t *unsearched)
 {
 	struct invocation *in = client->in;
 	const char *query = pin_list_query(client, 0), *cursor = "";
@@ -117,6 +118,8 @@ static enum exit_code list_pages(struct client *client, size_t left)
 		enum exit_code code = client_call(client, "GET", path, NULL, &page);
 		json_t *pins = kept_with_pins(page);
 
+		if (!code)
+			code = pin_keep_containing(client, pins, unsearched);
 		if (code)
 			return code;
 		n = json_array_size(pins);
@@ -129,9 +132,11 @@ static enum exit_code list_pages(struct client *client, size_t left)
 		cursor = client_escape(client, member(in->mem, page, "next", ""));
 		shown += n;
 		if (shown == 0 && !*cursor)
-			say_empty(client, *query && strcmp(query, "&all_owners=true") != 0
-						  ? "no matching pins"
-						  : "no pins");
+			say_empty(client,
+				  is_given(in, "contains") ||
+						  (*query && strcmp(query, "&all_owners=true") != 0)
+					  ? "no matching pins"
+					  : "no pins");
 		print_pin_page(client, pins, widths);
 		if (!*cursor)
 			return EXIT_DONE;
@@ -146,7 +151,7 @@ enum exit_code cmd_pin_ls(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code;
-	uint64_t limit;
+	uint64_t limit, unsearched = 0;
 
 	if (!given_number(in, "limit", 100, UINT32_MAX, &limit, &code))
 		return code;
@@ -154,10 +159,13 @@ enum exit_code cmd_pin_ls(struct invocation *in)
 		return usage_error(in, "--since requires --removed");
 	if (is_given(in, "lost") && is_given(in, "removed"))
 		return usage_error(in, "--lost cannot be combined with --removed");
+	if (is_given(in, "contains") && is_given(in, "removed"))
+		return usage_error(in, "--contains cannot be combined with --removed");
 	code = client_open(in, &client);
 	if (code)
 		return code;
 	if (is_given(in, "removed"))
 		return pin_ls_removed(&client, is_given(in, "limit") ? limit : UINT64_MAX);
-	return list_pages(&client, is_given(in, "all") ? SIZE_MAX : (size_t)limit);
+	code = list_pages(&client, is_given(in, "all") ? SIZE_MAX : (size_t)limit, &unsearched);
+	return !code && unsearched > 0 ? EXIT_FAILED : code;
 }

@@ -6,8 +6,10 @@
 #include "base/counted.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_contains.h"
 #include "cli/cmd/pin_kept.h"
 #include "cli/cmd/pin_ref.h"
+#include "cli/cmd/site_notes.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
 #include "cli/table.h"
@@ -15,8 +17,8 @@
 
 #define OUTCOME_UNKNOWN 504
 
-static const char *const filters[] = { "cid",    "status", "name",           "tag",
-				       "before", "after",  "expires-before", "peer" };
+static const char *const filters[] = { "cid",   "status",         "name", "tag",     "before",
+				       "after", "expires-before", "peer", "contains" };
 
 static bool is_filter(const char *option)
 {
@@ -43,7 +45,8 @@ bool pin_rm_is_by_filter(const struct invocation *in)
 /* Of a filter that takes one value, only the last would count. */
 static const char *repeated_filter(const struct invocation *in)
 {
-	static const char *const single[] = { "name", "before", "after", "expires-before", "peer" };
+	static const char *const single[] = { "name",           "before", "after",
+					      "expires-before", "peer",   "contains" };
 
 	for (size_t i = 0; i < ARRAY_LEN(single); i++) {
 		size_t times = 0;
@@ -93,8 +96,9 @@ struct removal {
 	uint64_t removed; /* or listed, in a dry run */
 	uint64_t kept;    /* likewise, of the replaced content that pins keep */
 	uint64_t gone, refused;
-	uint64_t spared;  /* they once had content, and may get it back */
-	uint64_t unknown; /* sent, and not known to be removed or kept */
+	uint64_t spared;     /* they once had content, and may get it back */
+	uint64_t unknown;    /* sent, and not known to be removed or kept */
+	uint64_t unsearched; /* by --contains */
 	struct texts cids;
 	uint64_t other_version; /* matches whose CID is the other version of a --cid */
 	struct progress progress;
@@ -251,10 +255,14 @@ static enum exit_code take_page(void *ctx, json_t *pins)
 	enum exit_code code =
 		is_given(r->client.in, "redundant") ? keep_redundant(pins) : EXIT_DONE;
 
+	if (!code)
+		code = pin_keep_containing(&r->client, pins, &r->unsearched);
 	if (code)
 		return code;
 	if (spares_content(r->client.in))
 		drop_spared(r, pins);
+	if (r->cids.n > 0 || is_given(r->client.in, "contains"))
+		site_notes_for_pins(&r->client, pins);
 	for (size_t i = 0; i < json_array_size(pins); i++) {
 		json_t *pin = json_array_get(pins, i);
 
@@ -328,5 +336,5 @@ enum exit_code pin_rm_matching(struct invocation *in)
 	print_summary(&r, !code);
 	client_report_copies(&r.client);
 	client_close(&r.client);
-	return !code && r.refused + r.unknown > 0 ? EXIT_FAILED : code;
+	return !code && r.refused + r.unknown + r.unsearched > 0 ? EXIT_FAILED : code;
 }

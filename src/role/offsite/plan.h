@@ -1,13 +1,9 @@
 /* plan.h -- what the off-site copy needs for one CID.  Pure. */
 #pragma once
 
-#include "model/request.h"
+#include "model/lost_found.h"
 #include "offsite/manifest.h"
 #include "records/offsite_record.h"
-
-/* The metadata of an entry of lost+found that stands for a pin of the index. */
-#define META_FORMER_ID    "former_id"
-#define META_FORMER_OWNER "former_owner"
 
 struct offsite_request {
 	const struct request *request;

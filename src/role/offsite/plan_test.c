@@ -350,6 +350,35 @@ a_direct_pin_does_not_keep_extra_content_and_shared_content_is_no_excess(void **
 	tally_free(&tally);
 }
 
+static void a_pin_that_expired_by_the_date_of_a_backup_is_an_orphan(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct scene s;
+
+	set_up(&s, FILES_WHOLE, mem);
+	s.described.is_open = false;
+	assert_int_equal(plan_of(&s).n_orphans, 0);
+	s.described.is_overdue = true;
+	assert_int_equal(plan_of(&s).n_orphans, 1);
+}
+
+static void an_entry_without_a_copy_is_supplied_unless_it_is_denied(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct scene s;
+
+	set_up(&s, FILES_WHOLE, mem);
+	s.described.copied_at = 0;
+	assert_false(plan_of(&s).supplies_entries);
+	s.create.owner = SLICE_LIT(LOST_FOUND);
+	assert_true(plan_of(&s).supplies_entries);
+	s.described.bar = OFFSITE_DENIED;
+	assert_false(plan_of(&s).supplies_entries);
+	s.described =
+		(struct offsite_request){ .request = &s.request, .is_open = true, .copied_at = 1 };
+	assert_false(plan_of(&s).supplies_entries);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -368,6 +397,8 @@ int main(void)
 		cmocka_unit_test(only_ended_extra_content_of_one_owner_goes_early),
 		cmocka_unit_test(a_reader_changes_no_file_and_a_doubt_delays_only_deletions),
 		cmocka_unit_test(a_malformed_entry_of_an_unknown_pin_is_kept_and_written_again),
+		cmocka_unit_test(a_pin_that_expired_by_the_date_of_a_backup_is_an_orphan),
+		cmocka_unit_test(an_entry_without_a_copy_is_supplied_unless_it_is_denied),
 		cmocka_unit_test(a_census_finds_every_missing_file_and_suspects_few_others),
 	};
 
