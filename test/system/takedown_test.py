@@ -191,7 +191,21 @@ class Migration(WithKept):
         until(lambda: sum(peer["up"] for peer in self.p.peers()) == len(self.nodes), "the nodes are up")
         return "migrate", "--from-store", str(source.dir)
 
-    def check_move(self, merge):
+    def test_a_whole_move_keeps_the_kept_content_for_its_pin(self):
+        self.start(3)
+        cid, _, middle = self.stuck("site")
+        last = self.p.ask("POST", f"/v1/pins/{middle}/replace", {"cid": cid_of("last"), "zones": ["nowhere"]}).json["id"]
+        copies, migrate = self.copies(cid), self.start_target()
+        p = self.p
+        self.assertNotIn(cid, p.cli(*migrate).stderr)
+        p.cli(*migrate, "--verify")
+        p.cli("migrate", "finish")
+        self.assertEqual(p.ask("GET", f"/v1/pins/{last}").json["kept"]["cid"], cid)
+        self.assertEqual((entries(p), self.copies(cid)), ({}, copies))
+        p.unpin(last)
+        until(lambda: not any(self.copies(cid)), "it ends with its pin")
+
+    def test_a_merge_makes_an_entry_of_kept_content(self):
         self.start(3)
         cid, _, middle = self.stuck("site")
         body = {"cid": cid_of("last"), "zones": ["nowhere"]}
@@ -202,8 +216,7 @@ class Migration(WithKept):
         copies = self.copies(cid)
         migrate = self.start_target()
         p = self.p
-        if merge:
-            self.pin("own")
+        self.pin("own")
         dry_run = p.cli(*migrate, "--dry-run").stderr
         self.assertEqual(entries(p), {})
         told = p.cli(*migrate).stderr
@@ -218,12 +231,6 @@ class Migration(WithKept):
         p.cli("migrate", "finish")
         self.assertIn("Removed 1 pin", p.cli("pin", "rm", "--cid", cid, "--all-owners", "--yes").stderr)
         until(lambda: not any(self.copies(cid)), "a take-down reaches it")
-
-    def test_a_whole_move_makes_an_entry_of_kept_content(self):
-        self.check_move(merge=False)
-
-    def test_a_merge_makes_an_entry_of_kept_content(self):
-        self.check_move(merge=True)
 
     def test_an_export_warns_that_it_lacks_kept_content(self):
         p = self.start()

@@ -1,0 +1,90 @@
+#!/usr/bin/env python3
+"""The off-site copy when a store moves to another one.  test/matrix has the whole move to a cluster store."""
+
+import json
+from unittest import mock
+
+import servers
+from database_user import attention
+from distributed import two_servers
+from servers import until
+
+from offsite import OffsiteStory
+
+
+class Moves(OffsiteStory):
+    def leave_source(self):
+        """Returns its data directory, and a pin that is in its folder."""
+        self.serve(worker_compare="1s")
+        pin = self.add()
+        self.sync()
+        self.p.stop()
+        return self.p.dir, pin
+
+    def serve_target(self):
+        self.p = servers.Pinfold(self.home / "target", [self.node.url], config=str(self.config), worker_compare="1s")
+        self.addCleanup(self.p.stop)
+        self.p.start()
+        until(lambda: "nodes_shared" in attention(self.p), "the pins of the source are seen on the node")
+        return self.p
+
+    def folders(self, pin):
+        return {key.split("/")[0] for key in self.files(pin)}
+
+
+class Whole(Moves):
+    def test_lost_content_returns_from_the_folder_of_the_source(self):
+        source, pin = self.leave_source()
+        p, files = self.serve_target(), self.files(pin)
+        p.cli("migrate", "--from-store", source)
+        self.assertEqual(self.sync()["pins_written"], 1)
+        self.lose(pin)
+        self.await_bytes(pin)
+        p.cli("migrate", "finish")
+        until(lambda: "nodes_shared" not in attention(p), "the source is no stranger")
+        self.assertEqual(self.files(pin), files)
+
+    def test_a_merge_leaves_the_files_behind_and_a_removal_names_their_folder(self):
+        source, pin = self.leave_source()
+        p, [old] = self.serve_target(), self.folders(pin)
+        self.add()
+        self.sync()
+        self.assertIn(f"stay behind in the folder {old}", p.cli("migrate", "--from-store", source).stderr)
+        status = json.loads(p.cli("offsite", "status", "--json").stdout)
+        self.assertTrue(status["searching"] or status["backlog"] or status["pins_written"] == 2, status)
+        self.assertEqual(self.sync()["pins_written"], 2)
+        p.cli("migrate", "finish")
+        p.cli("pin", "rm", pin["cid"])
+        self.assertIn(old, p.cli("offsite", "rm", pin["cid"], code=1).stderr)
+        self.assertEqual(self.folders(pin), {old})
+
+
+class BesideThePreviousRelease(Moves):
+    def test_nothing_is_deleted_while_one_of_its_servers_is_left(self):
+        source, pin = self.leave_source()
+        scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
+        self.addCleanup(scylla.stop)
+        with mock.patch.object(servers, "PROGRAM", servers.released_program()):
+            new, old, worker = two_servers(self.home, [self.node], scylla, config=str(self.config))
+        for process in old, new, worker:
+            self.addCleanup(process.stop)
+        old.stop()
+        new.stop()
+        new.command[0] = servers.PROGRAM
+        p = self.p = new.start()
+        self.sync()  # so that it has the lease
+        old.start()
+        until(lambda: [peer["up"] for peer in p.peers()] == [True], "the node is up")
+        files = self.files(pin)
+        p.cli("migrate", "--from-store", source)
+        p.cli("migrate", "finish")
+        p.cli("pin", "rm", pin["cid"])
+        p.ask("DELETE", f"/v1/offsite/content/{pin['cid']}")
+        until(lambda: "previous release" in p.ask("GET", "/v1/offsite").json["deletions_wait_for"], "the cause is named")
+        self.assertLessEqual(set(files), set(self.files(pin)))
+        old.stop()
+        until(lambda: p.cli("offsite", "rm", pin["cid"], code=None) and not self.files(pin), "the files are deleted", 180)
+
+
+if __name__ == "__main__":
+    servers.main()
