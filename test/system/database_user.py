@@ -14,7 +14,7 @@ def manual_blocks(page, heading, language):
     """The code blocks between a heading of docs/operating/ and the next heading."""
     text = (servers.ROOT / "docs/operating" / page).read_text()
     section = re.split(r"\n#{2,} ", text.split(f"# {heading}\n")[1])[0]
-    return re.findall(rf"^```{language}\n(.*?)^```", section, re.S | re.M)
+    return re.findall(rf"^ *```{language}\n(.*?)^ *```", section, re.S | re.M)
 
 
 def attention(p):

@@ -244,7 +244,7 @@ class Pinfold:
     def cli(self, *args, code=0, stdin="", patience=PATIENCE, **env):
         out = subprocess.run([PROGRAM, *args], env=self.env(**env), input=stdin, text=True,
                              capture_output=True, timeout=patience)
-        if out.returncode != code:
+        if code is not None and out.returncode != code:
             raise AssertionError(f"pinfold {args} ended with {out.returncode}, not {code}: "
                                  f"{out.stdout}{out.stderr}")
         return out

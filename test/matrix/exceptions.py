@@ -1,0 +1,29 @@
+"""What an operation keeps or ends on purpose, against the rule of the matrix."""
+
+import typing
+
+RESTORE, TOTAL_LOSS, CLOSING = "restore", "total loss", "closing"
+UNCHANGED = object()
+
+
+class Deviation(typing.NamedTuple):
+    operation: str
+    fact: str
+    becomes: object
+    reason: str
+
+
+TABLE = (
+    Deviation(RESTORE, "Sessions: statuses", [401, 401], "A session may have been revoked since the backup."),
+    Deviation(RESTORE, "Links: upload is known", False, "An upload link may have been used up since the backup."),
+    Deviation(RESTORE, "Leaver: upload link", False, "An upload link may have been used up since the backup."),
+    Deviation(TOTAL_LOSS, "Webhooks: announcements", 2, "A pin that has lost its content is announced when that is back."),
+    Deviation(CLOSING, "Leaver: invoices", UNCHANGED, "Invoices are accounting records."),
+    Deviation(CLOSING, "Leaver: audit log", UNCHANGED, "The audit log is a chain, and is erased only on request."),
+    Deviation(CLOSING, "Leaver: shared content", UNCHANGED, "Another owner has pinned it."),
+)
+
+# No probe can leave these kinds in a store: each lasts only while one order, repair or process is under way.
+TRANSIENT_KINDS = ("failing_jobs", "offsite_order", "recount", "reconciliation")
+# Only the move writes these kinds, and the probes of the links and of the off-site copy then depend on them.
+KINDS_OF_THE_MOVE = ("link_key", "offsite_folder")
