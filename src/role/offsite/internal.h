@@ -59,6 +59,7 @@ struct scan { /* of the scanning thread; times are monotonic */
 		backup_rest_us;  /* the ends of the waits after a failure and after a success */
 	int64_t backup_day;      /* since 1970 */
 	unsigned n_doubts;       /* of the keeper, when this scan began */
+	unsigned n_orders;       /* likewise, of its scan orders */
 	unsigned check_failures; /* in a row */
 };
 
@@ -66,7 +67,7 @@ struct lead { /* of the leading thread; times are monotonic */
 	char holder[33];
 	struct lease_watch watch;
 	int64_t renew_us, lapses_us;
-	int64_t sync_order_at;
+	int64_t sync_order_at, scan_order_at; /* wall; of the orders that were taken */
 	struct buf published;
 };
 

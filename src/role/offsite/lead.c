@@ -128,6 +128,10 @@ static bool take_order(void *keeper, struct doc_name name, const json_t *body, b
 		return false;
 	if (order.action == ORDER_BACKUP) /* upkeep.c reads it */
 		return true;
+	if (order.action == ORDER_SCAN && order.at == k->lead.scan_order_at)
+		return true;
+	if (order.action == ORDER_SCAN)
+		k->lead.scan_order_at = order.at;
 	pthread_mutex_lock(&k->lock);
 	k->n_scan_orders += order.action == ORDER_SCAN;
 	if (order.action == ORDER_SCAN)
@@ -141,8 +145,7 @@ static bool take_order(void *keeper, struct doc_name name, const json_t *body, b
 	pthread_mutex_unlock(&k->lock);
 	if (is_new)
 		k->options.wake(k->options.ctx);
-	return order.action != ORDER_SCAN ||
-	       offsite_order_done(&k->options.docs, name.key, order.at, err);
+	return true;
 }
 
 /* ---- the status; likewise for the first five ---- */
@@ -246,7 +249,7 @@ static bool publish(struct keeper *k, const struct offsite_status *status, struc
 	return true;
 }
 
-/* The caller of a sync reads the result when its order is gone, so the status comes first. */
+/* Callers read the status when their order is gone, so the status comes first. */
 static bool report(struct keeper *k, struct arena *mem, struct err *err)
 {
 	struct offsite_status status;
@@ -267,6 +270,10 @@ static bool report(struct keeper *k, struct arena *mem, struct err *err)
 		return true;
 	if (!publish(k, &status, mem, err))
 		return false;
+	if (k->lead.scan_order_at != 0 &&
+	    !offsite_order_done(&k->options.docs, SLICE_LIT("scan"), k->lead.scan_order_at, err))
+		return false;
+	k->lead.scan_order_at = 0;
 	if (sync != SYNC_DONE)
 		return true;
 	if (!offsite_order_done(&k->options.docs, SLICE_LIT("sync"), k->lead.sync_order_at, err))

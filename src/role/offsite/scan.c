@@ -93,6 +93,7 @@ void keeper_begin_scan(struct keeper *k)
 	s->phase = k->wants_comparison ? SCAN_FILES : SCAN_PINS;
 	s->started_us = s->due_us = keeper_mono_us(k);
 	s->n_doubts = k->n_doubts;
+	s->n_orders = k->n_scan_orders;
 	surplus_begin(&s->surplus, keeper_wall_us(k));
 	s->pins.len = 0;
 	s->records = (struct record_cursor){ 0 };
@@ -175,7 +176,7 @@ static void end_scan(struct keeper *k)
 		k->n_ending_doubts = s->n_doubts;
 	}
 	keeper_drop_comparison(k);
-	k->status.is_searching = false;
+	k->status.is_searching = k->n_scan_orders != s->n_orders;
 	k->sync = k->sync == SYNC_SCANNING ? SYNC_WRITING : k->sync;
 }
 

@@ -101,6 +101,17 @@ static void note_other_writer(struct keeper *k, const char *host)
 	(void)snprintf(k->other_writer, sizeof(k->other_writer), "%s", host);
 }
 
+/* Until the next probe, the serial that this store knows is that of its earlier folder. */
+static bool awaits_probe(struct keeper *k, const struct offsite_folder *folder)
+{
+	bool has_switched;
+
+	pthread_mutex_lock(&k->lock);
+	has_switched = k->status.folder_hash != 0;
+	pthread_mutex_unlock(&k->lock);
+	return folder->is_inherited && !has_switched && !k->is_idle;
+}
+
 /* A full bucket refuses the renewal, and must still allow deletions.  So it is the reading that permits writes. */
 static bool tend_mark(struct keeper *k, enum mark_need need, struct err *err)
 {
@@ -112,7 +123,7 @@ static bool tend_mark(struct keeper *k, enum mark_need need, struct err *err)
 
 	if (!offsite_folder_read(&k->options.docs, mem, &folder, err))
 		return false;
-	if (folder.is_arriving)
+	if (folder.is_arriving || awaits_probe(k, &folder))
 		return err_set(err, ERR_CANCELED, "a move into this store has not ended");
 	if (!read_view(k, &folder, need, mem, &view, err)) {
 		mark_note_failure(&k->writer.watch, keeper_mono_us(k));

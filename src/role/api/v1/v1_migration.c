@@ -162,6 +162,14 @@ static bool note_import(struct call *c, struct err *err)
 	return !orders->note_import || orders->note_import(orders->ctx, err);
 }
 
+/* Imported copies are not reported by a node, so the off-site copy does not hear of them. */
+static bool order_scan(struct call *c, struct err *err)
+{
+	const struct api_options *o = &c->api->options;
+
+	return !api_has_offsite(o) || offsite_order(&o->access->docs, ORDER_SCAN, NULL, err);
+}
+
 /* The second note also follows a failure, which may have written some. */
 static bool write_items(struct call *c, struct migrate_item *items, size_t n, struct err *err)
 {
@@ -174,7 +182,8 @@ static bool write_items(struct call *c, struct migrate_item *items, size_t n, st
 	if (!read_gateway_defaults(c, items, n, err) || !note_import(c, err))
 		return false;
 	if (migrate_write(c->api->options.store, items, n, c->mem, err))
-		return record_imports(c, items, n, err) && note_import(c, err);
+		return record_imports(c, items, n, err) && note_import(c, err) &&
+		       order_scan(c, err);
 	(void)note_import(c, &(struct err){ 0 });
 	return false;
 }
@@ -321,7 +330,7 @@ bool v1_migration_finish(struct call *c, struct err *err)
 
 	if (!shards_retire(o->store, o->pins, &shards, err) || !adoption_finish(o->store, err))
 		return false;
-	if (api_has_offsite(o) && !offsite_order(&o->access->docs, ORDER_SCAN, NULL, err))
+	if (!order_scan(c, err))
 		return false;
 	order_log(c, "finish migration", "", "pending", "finished");
 	json_begin_object(&w);
