@@ -22,7 +22,7 @@ class Restoring(Matrix):
         self.renewed = self.it.add("late", "renewed", "--ttl", "15m")
         self.kept = self.it.add("late", "kept", "--ttl", "15m")
         until(lambda: self.is_indexed(self.kept), "it is written")
-        self.waiting = self.it.post(f"/v1/pins/{self.kept['id']}/replace", {"cid": cid_of("late"), "zones": ["nowhere"]},
+        self.waiting = self.it.post(f"/v1/pins/{self.kept['id']}/replace", {"cid": cid_of("late"), "zones": ["nowhere"], "ttl": "15m"},
                                     self.it.p.owner_key("late"))
 
     def after_backup(self):

@@ -148,7 +148,7 @@ class Webhooks(Probe):
     def look(self):
         log = self.it.get(f"/v1/webhooks/{self.failing['id']}/log", "unhooked")["attempts"]
         return {"signed with its secret": self.is_signed(), "announcements": self.announcements(),
-                "waiting": sorted({attempt["id"] for attempt in log})}
+                "waiting": min(log, key=lambda attempt: attempt["time"])["id"] if log else None}
 
 
 def import_before_first_start(it):

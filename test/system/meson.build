@@ -108,7 +108,7 @@ foreach name, t : {
   'offsite_comparison': ['offsite_trust_test.py', ['Comparison', 'Writers'], ['once', 'more']],
   'offsite_havoc': ['offsite_trust_test.py', ['Havoc', 'Quota'], ['once', 'more']],
   'offsite_previous_release': ['offsite_trust_test.py', ['PreviousRelease'], ['once', 'full']],
-  'offsite_move': ['offsite_move_test.py', ['Whole'], ['once', 'more']],
+  'offsite_move': ['offsite_move_test.py', ['Whole', 'Merge'], ['once', 'more']],
   'offsite_move_previous_release': ['offsite_move_test.py', ['BesideThePreviousRelease'], ['once', 'full']],
   'offsite_undo': ['offsite_test.py', ['Undo'], ['once', 'more']],
   'offsite_rclone': ['offsite_test.py', ['Rclone'], ['once', 'full']],
@@ -366,6 +366,8 @@ test('system/kill9_5', find_program('python3'), args: [files('kill9_test.py'), '
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: ['system', 'once'], timeout: 600, priority: 20)
 test('system/cluster_soak', test_python, args: files('cluster_soak_test.py') + ['Soak'], depends: pinfold, env: servers_env,
   suite: 'soak', timeout: 10800)
+test('system/move_scale', test_python, args: files('move_scale_test.py') + ['Move'], depends: [pinfold, fake_kubo_server],
+  env: cassandra_env, suite: ['system', 'once', 'full'], timeout: 3600, is_parallel: false, priority: -1)
 test('system/kill9_200', find_program('python3'), args: [files('kill9_test.py'), '200'],
   depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'soak', timeout: 7200)
 if meson.project_build_root() == meson.project_source_root() / 'build' # where the README says it is

@@ -15,14 +15,14 @@ from offsite import OffsiteStory
 class Moves(OffsiteStory):
     def leave_source(self):
         """Returns its data directory, and a pin that is in its folder."""
-        self.serve(worker_compare="1s")
+        self.serve()
         pin = self.add()
         self.sync()
         self.p.stop()
         return self.p.dir, pin
 
     def serve_target(self):
-        self.p = servers.Pinfold(self.home / "target", [self.node.url], config=str(self.config), worker_compare="1s")
+        self.p = servers.Pinfold(self.home / "target", [self.node.url], config=str(self.config))
         self.addCleanup(self.p.stop)
         self.p.start()
         until(lambda: "nodes_shared" in attention(self.p), "the pins of the source are seen on the node")
@@ -43,7 +43,10 @@ class Whole(Moves):
         p.cli("migrate", "finish")
         until(lambda: "nodes_shared" not in attention(p), "the source is no stranger")
         self.assertEqual(self.files(pin), files)
+        self.assertNotIn("another installation on", p.log.read_text())
 
+
+class Merge(Moves):
     def test_a_merge_leaves_the_files_behind_and_a_removal_names_their_folder(self):
         source, pin = self.leave_source()
         p, [old] = self.serve_target(), self.folders(pin)
@@ -80,7 +83,7 @@ class BesideThePreviousRelease(Moves):
         p.cli("migrate", "finish")
         p.cli("pin", "rm", pin["cid"])
         p.ask("DELETE", f"/v1/offsite/content/{pin['cid']}")
-        until(lambda: "previous release" in p.ask("GET", "/v1/offsite").json["deletions_wait_for"], "the cause is named")
+        until(lambda: "0.5.0" in p.ask("GET", "/v1/offsite").json.get("deletions_wait_for", ""), "the cause is named")
         self.assertLessEqual(set(files), set(self.files(pin)))
         old.stop()
         until(lambda: p.cli("offsite", "rm", pin["cid"], code=None) and not self.files(pin), "the files are deleted", 180)
