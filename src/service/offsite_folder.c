@@ -1,7 +1,10 @@
 #include "service/offsite_folder.h"
 
 #include "service/adoption.h"
+#include "service/number_setting.h"
 #include "service/offsite_state.h"
+
+#define RESERVED_MARK SLICE_LIT("offsite.mark")
 
 #define NAME                                                 \
 	((struct doc_name){ .kind = DOCUMENT_OFFSITE_FOLDER, \
@@ -52,4 +55,30 @@ uint64_t offsite_writer_id(const struct store *store, const struct offsite_folde
 			   uint64_t epoch)
 {
 	return folder->is_inherited ? epoch ^ (slice_hash(slice_str(store_id(store))) | 1) : epoch;
+}
+
+bool offsite_mark_reserved(struct store *store, uint64_t *serial, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct number_setting stored;
+
+	if (!number_setting_read(store, RESERVED_MARK, mem, &stored, err))
+		return false;
+	*serial = stored.n;
+	return true;
+}
+
+bool offsite_mark_reserve(struct store *store, uint64_t serial, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct number_setting was;
+
+	for (bool done = false; !done;) {
+		if (!number_setting_read(store, RESERVED_MARK, mem, &was, err))
+			return false;
+		done = was.n == serial;
+		if (!done && !number_setting_swap(store, RESERVED_MARK, &was, serial, &done, err))
+			return false;
+	}
+	return store_sync(store, store_mark(store), err);
 }

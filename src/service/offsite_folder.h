@@ -25,3 +25,9 @@ bool offsite_folder_awaits_finish(const struct documents *docs, const struct off
 /* What tells this installation from others in the mark of the folder.  `epoch` is that of service/holds.h. */
 uint64_t offsite_writer_id(const struct store *store, const struct offsite_folder *folder,
 			   uint64_t epoch);
+
+/* The serial of the last mark that this store has begun to write; 0 if there is none. */
+bool offsite_mark_reserved(struct store *store, uint64_t *serial, struct err *err) MUST_CHECK;
+
+/* Records that serial durably before the mark is written, so that no crash makes the store's own mark look foreign. */
+bool offsite_mark_reserve(struct store *store, uint64_t serial, struct err *err) MUST_CHECK;

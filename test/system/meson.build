@@ -108,7 +108,7 @@ foreach name, t : {
   'offsite_comparison': ['offsite_trust_test.py', ['Comparison', 'Writers'], ['once', 'more']],
   'offsite_havoc': ['offsite_trust_test.py', ['Havoc', 'Quota'], ['once', 'more']],
   'offsite_previous_release': ['offsite_trust_test.py', ['PreviousRelease'], ['once', 'full']],
-  'offsite_move': ['offsite_move_test.py', ['Whole', 'Merge'], ['once', 'more']],
+  'offsite_move': ['offsite_move_test.py', ['Whole', 'Rehearsal', 'Merge'], ['once', 'more']],
   'offsite_move_previous_release': ['offsite_move_test.py', ['BesideThePreviousRelease'], ['once', 'full']],
   'offsite_undo': ['offsite_test.py', ['Undo'], ['once', 'more']],
   'offsite_rclone': ['offsite_test.py', ['Rclone'], ['once', 'full']],

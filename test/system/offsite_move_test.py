@@ -2,6 +2,7 @@
 """The off-site copy when a store moves to another one.  test/matrix has the whole move to a cluster store."""
 
 import json
+import shutil
 from unittest import mock
 
 import servers
@@ -46,6 +47,27 @@ class Whole(Moves):
         self.assertNotIn("another installation on", p.log.read_text())
 
 
+class Rehearsal(Moves):
+    def test_a_source_that_runs_again_keeps_the_folder(self):
+        source, _ = self.leave_source()
+        production, copy = self.p, shutil.copytree(source, self.home / "copy")
+        [key] = (key for key in self.place.keys() if key.endswith("writer.json"))
+        mark = self.place.read(key)
+        production.start()
+        until(lambda: self.place.read(key) != mark, "the start renews the mark")
+        p = servers.Pinfold(self.home / "test", [self.fake().url], config=str(self.config)).start()
+        self.addCleanup(p.stop)
+        p.cli("migrate", "--from-store", copy, "--skip-missing-nodes")
+        p.cli("migrate", "finish")
+        until(lambda: p.ask("GET", "/v1/offsite").json.get("other_writer"), "the rehearsal only reads")
+        production.cli("offsite", "sync")
+
+    def test_the_finish_of_an_interrupted_move_fails(self):
+        p = self.serve()
+        p.ask("POST", "/v1/migration/source", {"source": "0" * 26, "write": True})
+        self.assertIn("not complete", p.cli("migrate", "finish", code=1).stderr)
+
+
 class Merge(Moves):
     def test_a_merge_leaves_the_files_behind_and_a_removal_names_their_folder(self):
         source, pin = self.leave_source()
@@ -86,7 +108,7 @@ class BesideThePreviousRelease(Moves):
         until(lambda: "0.5.0" in p.ask("GET", "/v1/offsite").json.get("deletions_wait_for", ""), "the cause is named")
         self.assertLessEqual(set(files), set(self.files(pin)))
         old.stop()
-        until(lambda: p.cli("offsite", "rm", pin["cid"], code=None) and not self.files(pin), "the files are deleted", 180)
+        until(lambda: p.cli("offsite", "rm", pin["cid"], code=None) and not self.files(pin), "the files are gone", 180)
 
 
 if __name__ == "__main__":

@@ -241,7 +241,8 @@ class Writers(OffsiteStory):
         production, pin = self.serve(), self.add()
         self.sync()
         production.stop()
-        image = servers.Pinfold(self.home / "image", [self.fake().url], config=str(self.config), owner_keep_removed="0s")
+        options = {"config": str(self.config), "owner_keep_removed": "0s"}
+        image = servers.Pinfold(self.home / "image", [self.fake().url], **options)
         self.addCleanup(image.kill)
         shutil.copytree(production.dir, image.dir)
         production.start()

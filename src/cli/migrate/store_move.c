@@ -50,17 +50,18 @@ static bool read_folder(struct store_move *s, struct err *err)
 	struct offsite_status status;
 	struct offsite_folder folder;
 	struct holds holds;
+	uint64_t serial;
 
 	if (!offsite_status_read(&docs, mem, &status, err) ||
 	    !offsite_folder_read(&docs, mem, &folder, err) ||
-	    !recovery_read(&docs, mem, &holds, err))
+	    !recovery_read(&docs, mem, &holds, err) ||
+	    !offsite_mark_reserved(docs.store, &serial, err))
 		return false;
 	if (status.url_hash != 0 && !status.is_dismissed)
-		s->folder = (struct offsite_folder){
-			.name = folder.name,
-			.source_writer = offsite_writer_id(docs.store, &folder, holds.epoch),
-			.source_serial = s->stale ? 0 : status.mark_serial
-		};
+		s->folder = (struct offsite_folder){ .name = folder.name,
+						     .source_writer = offsite_writer_id(
+							     docs.store, &folder, holds.epoch),
+						     .source_serial = s->stale ? 0 : serial };
 	return true;
 }
 

@@ -1,14 +1,11 @@
 #include "role/offsite/mark.h"
 
-#define UNRECORDED_MAX 2 /* renewals that a crash may have kept from the store */
-
 /* A disk image has the epoch of its original, but does not know the later serials. */
 static bool is_ahead(const struct mark_watch *watch, const struct mark_view *v)
 {
-	if (!v->is_alone || v->known_serial == 0)
+	if (!v->is_alone || v->reserved_serial == 0)
 		return false;
-	return v->found.serial >
-	       (watch->own_serial > 0 ? watch->own_serial : v->known_serial + UNRECORDED_MAX);
+	return v->found.serial > v->reserved_serial && v->found.serial > watch->own_serial;
 }
 
 /* A missing mark says nothing to a server that has seen another writer, which will put it back. */
@@ -19,13 +16,12 @@ static bool is_foreign(const struct mark_watch *watch, const struct mark_view *v
 	return v->found.epoch != v->epoch || is_ahead(watch, v);
 }
 
-/* The source of a move hands its mark over, unless it has run again since. */
+/* The source of a move hands its mark over, unless it has run again since: each start renews the mark. */
 static bool is_handed_over(const struct mark_view *v)
 {
 	if (v->source.serial == 0 || v->known_serial > 0)
 		return false;
-	return v->found.epoch == v->source.epoch &&
-	       v->found.serial <= v->source.serial + UNRECORDED_MAX;
+	return v->found.epoch == v->source.epoch && v->found.serial <= v->source.serial;
 }
 
 static bool is_renewal_due(const struct mark_view *v, int64_t still_us)
@@ -39,6 +35,7 @@ static struct mark_step decide(struct mark_watch *watch, const struct mark_view 
 {
 	const bool is_new = !watch->has_seen || watch->epoch != v->found.epoch ||
 			    watch->serial != v->found.serial;
+	const bool is_start = !watch->has_seen && v->is_alone && v->has_lease;
 	const bool is_older = v->found.serial == 0 || v->found.serial < v->known_serial;
 	struct mark_step step = { .serial = 1 + (is_older ? v->known_serial : v->found.serial) };
 	int64_t still_us;
@@ -60,7 +57,7 @@ static struct mark_step decide(struct mark_watch *watch, const struct mark_view 
 		return step;
 	}
 	step.doubts_files = is_new && (is_older || v->found.needs_comparison);
-	step.action = is_older || is_renewal_due(v, still_us) ? MARK_WRITE : MARK_KEEP;
+	step.action = is_older || is_start || is_renewal_due(v, still_us) ? MARK_WRITE : MARK_KEEP;
 	return step;
 }
 

@@ -28,9 +28,10 @@ struct mark_view {
 	struct writer_mark found; /* zeroed if it is missing or malformed */
 	struct writer_mark
 		source; /* the last of a store that has moved into this one; zeroed if there is none */
-	uint64_t epoch;        /* of this installation */
-	uint64_t known_serial; /* the highest that it is known to have written */
-	int64_t now_us;        /* mono */
+	uint64_t epoch;           /* of this installation */
+	uint64_t known_serial;    /* the highest that it is known to have written */
+	uint64_t reserved_serial; /* the last that it has begun to write */
+	int64_t now_us;           /* mono */
 	bool has_lease, takes_over, has_news;
 	bool is_alone; /* no other server of this installation is active */
 };

@@ -24,7 +24,7 @@ static struct mark_step look(struct server *s, struct writer_mark *mark, int64_t
 	if (step.action == MARK_WRITE) {
 		*mark = (struct writer_mark){ .epoch = s->view.epoch, .serial = step.serial };
 		mark_note_written(&s->watch, mark, s->view.now_us);
-		s->view.known_serial = step.serial;
+		s->view.known_serial = s->view.reserved_serial = step.serial;
 	}
 	return step;
 }
@@ -80,14 +80,16 @@ static void a_disk_image_yields_but_a_server_that_has_crashed_does_not(void **st
 
 	look(&original, &mark, 0);
 	image = (struct server){ .view = original.view };
-	for (int64_t minute = 3; minute <= 9; minute += 3) {
-		crashed = (struct server){ .view = original.view };
-		assert_int_equal(look(&original, &mark, minute).action, MARK_WRITE);
+	assert_int_equal(look(&original, &mark, 3).action, MARK_WRITE);
+	assert_int_equal(look(&image, &mark, 3).action, MARK_YIELD);
+	for (int crash = 0; crash < 5; crash++) { /* each time before it has stored its status */
+		original = (struct server){ .view = original.view };
+		original.view.known_serial = 1;
+		assert_int_equal(look(&original, &mark, 9).action, MARK_WRITE);
 	}
-	assert_int_equal(look(&image, &mark, 9).action, MARK_YIELD);
-	assert_int_equal(look(&crashed, &mark, 9).action, MARK_KEEP);
+	crashed = (struct server){ .view = original.view };
 	/* Of two that have started from the same serial, the first to renew the mark keeps it. */
-	assert_int_equal(look(&crashed, &mark, 12).action, MARK_WRITE);
+	assert_int_equal(look(&crashed, &mark, 9).action, MARK_WRITE);
 	assert_int_equal(look(&original, &mark, 12).action, MARK_YIELD);
 	assert_int_equal(look(&image, &mark, 12).action, MARK_YIELD);
 	assert_true(look(&image, &mark, 22).doubts_files);
@@ -101,10 +103,13 @@ static void a_move_takes_the_mark_once_and_not_from_a_source_that_runs(void **st
 	};
 	struct server target = fresh, rehearsal = fresh;
 	struct server source = { .view = { .known_serial = 5, .has_lease = true } };
-	struct writer_mark mark = { .serial = 5 };
+	struct server restarted = {
+		.view = { .known_serial = 5, .has_lease = true, .is_alone = true }
+	};
+	struct writer_mark mark = { .serial = 5 }, live = mark;
 
-	assert_int_equal(look(&rehearsal, &(struct writer_mark){ .serial = 9 }, 0).action,
-			 MARK_YIELD);
+	look(&restarted, &live, 0);
+	assert_int_equal(look(&rehearsal, &live, 0).action, MARK_YIELD);
 	assert_true(look(&target, &mark, 0).doubts_files);
 	assert_int_equal(look(&source, &mark, 1).action, MARK_YIELD);
 	source.view.takes_over = true;

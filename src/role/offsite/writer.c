@@ -26,7 +26,8 @@ static bool read_view(struct keeper *k, const struct offsite_folder *folder, enu
 				   .has_lease = !k->is_idle,
 				   .is_alone = !k->options.is_shared,
 				   .takes_over = need == MARK_TO_TAKE };
-	if (!recovery_read(&k->options.docs, mem, &holds, err))
+	if (!recovery_read(&k->options.docs, mem, &holds, err) ||
+	    !offsite_mark_reserved(k->options.docs.store, &out->reserved_serial, err))
 		return false;
 	if (!objects_get(k->probes, mark_key(folder, mem), &text, &(bool){ false }, err) &&
 	    err->code != ERR_CORRUPT)
@@ -78,7 +79,8 @@ static bool write_mark(struct keeper *k, const struct offsite_folder *folder,
 		(view->has_lease ? keeper_has_doubts(k) : view->found.needs_comparison);
 	pthread_mutex_unlock(&k->lock);
 	k->has_written = false;
-	ok = put_mark(k, folder, &mark, view->found.serial == 0, mem, &why);
+	ok = offsite_mark_reserve(k->options.docs.store, mark.serial, &why) &&
+	     put_mark(k, folder, &mark, view->found.serial == 0, mem, &why);
 	if (view->has_lease || ok)
 		keeper_report(k, MARK_SUBJECT, ok, &why, &k->mark_error);
 	if (ok)
