@@ -252,6 +252,11 @@ static const struct field site_fields[] = {
 };
 #undef RECORD
 
+static bool is_name(const void *name)
+{
+	return *((const struct ipns_name *)name)->text;
+}
+
 static bool has_label(const void *site)
 {
 	return *((const struct site *)site)->label.text;
@@ -290,6 +295,8 @@ const struct field follow_fields[] = {
 	      "The newest IPNS records seen, each with `key`, `sequence` and `valid_until`.",
 	      .flags = FIELD_ALWAYS | FIELD_REPLACED,
 	      FIELD_ITEMS(records.n, struct ipns_record, field_object, .fields = record_fields)),
+	FIELD("first_key", field_ipns_name, first_key,
+	      "The first key, if the name last led through several.", .is_set = is_name),
 	FIELD("wanted", field_cid, wanted, "The CID of a target that has no pin yet."),
 	FIELD("wanted_record", field_object, wanted_record,
 	      "The IPNS record that led to it, if any.", .flags = FIELD_REPLACED,
@@ -384,11 +391,6 @@ void follow_schedule_encode(const struct follow_schedule *s, json_t *body)
 static bool is_id(const void *id)
 {
 	return !ulid_is_zero(id);
-}
-
-static bool is_name(const void *name)
-{
-	return *((const struct ipns_name *)name)->text;
 }
 
 #define RECORD struct follow_listing

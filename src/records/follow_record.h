@@ -91,6 +91,7 @@ struct follow {
 	struct pin_ask pin; /* without a CID */
 	struct follow_author author;
 	struct ipns_records records; /* the newest that were seen */
+	struct ipns_name first_key;  /* if the name last led through several keys; else empty */
 	struct cid wanted;           /* a target without a pin; its length is 0 if there is none */
 	int64_t serial;              /* of that target */
 	struct ipns_record wanted_record; /* likewise */

@@ -104,7 +104,10 @@ bool deny_parse_target(struct slice text, struct cid *out, struct err *err)
 	if (cid_parse(text, out, NULL, err))
 		return true;
 	if (!ipns_name_parse(text, &name, &(struct err){ 0 }))
-		return false;
+		return slice_starts_with(text, "/ipns/") &&
+		       err_set(err, ERR_INVALID,
+			       "\"%s\" is not a whole IPNS name; pass only the key",
+			       excerpt(text).text);
 	if (name.is_key)
 		return cid_parse(slice_str(name.text), out, NULL, err);
 	return err_set(err, ERR_INVALID,

@@ -108,17 +108,18 @@ static void say_follow(const json_t *follow, const char *owner, struct arena *me
 void site_notes_for_name(struct client *client, const json_t *entry)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const json_t *owners = json_object_get(entry, "followers");
+	const json_t *follows = json_object_get(entry, "follows");
 	const char *own = client->owner;
 
-	for (size_t i = 0; i < json_array_size(owners); i++) {
+	for (size_t i = 0; i < json_array_size(follows); i++) {
 		CLEANUP(json) json_t *follow = NULL;
 
-		client->owner = json_string_value(json_array_get(owners, i));
+		client->owner = member(mem, json_array_get(follows, i), "owner", own);
 		follow = client_try_get(
 			client,
 			arena_printf(mem, "/v1/follows/%s",
-				     client_escape(client, member(mem, entry, "ipns_name", ""))));
+				     client_escape(client, member(mem, json_array_get(follows, i),
+								  "name", ""))));
 		if (follow)
 			say_follow(follow, client->owner, mem);
 	}

@@ -135,8 +135,7 @@ static void refresh_keys(struct follower *f)
 	const struct job_run run = { .job = "encryption of the keys of sites" };
 	struct err err;
 
-	if (version == 0 ||
-	    (version == f->secret_version && clock_mono_us(f->clock) < f->refresh_at))
+	if (version == f->secret_version && clock_mono_us(f->clock) < f->refresh_at)
 		return;
 	if (!jobs_report(store_jobs(vault.docs.store), run, site_keys_refresh(&vault, &err), &err))
 		return;

@@ -26,6 +26,7 @@ struct search {
 	const struct owner_pin *found;
 	bool is_site; /* a site has the name, so no follower serves it, even if the site is hidden */
 	int64_t site_rank;
+	const struct follow *site; /* that has the name */
 	bool is_held;   /* an owner has the name's key, so only that owner's follow counts */
 	bool is_denied; /* the name, or a key that it leads through, is on the deny list */
 	const struct owner_pin *fallback; /* an older version, in case no listed one is left */
@@ -48,7 +49,25 @@ static bool holds_key(const struct search *s, struct slice owner, struct slice k
 	return true;
 }
 
-/* A version that came through another key is not served if that key is denied, or its site is withdrawn. */
+/* `site` may be NULL. */
+static bool site_has_version(const struct search *s, const struct follow *site,
+			     const struct cid *cid, bool *out, struct err *err)
+{
+	const struct owner_pin *pin = NULL;
+
+	for (size_t i = 0; site && !pin && i < site->n_versions; i++) {
+		const struct follow_version *version = &site->versions[i];
+
+		if (version->is_dropped || !cid_eq(&version->cid, cid))
+			continue;
+		if (!store_find(s->docs->store, site->owner, version->pin, s->mem, &pin, err))
+			return false;
+	}
+	*out = pin != NULL;
+	return true;
+}
+
+/* A version that came through another key is not served if that key is denied, or its site has withdrawn the version. */
 static bool check_route(struct search *s, const struct follow *f, struct ulid id, bool *allowed,
 			struct err *err)
 {
@@ -68,8 +87,11 @@ static bool check_route(struct search *s, const struct follow *f, struct ulid id
 	}
 	if (!search_listings(&through, true, err))
 		return false;
-	return !through.is_held || through.found ||
-	       holds_key(s, f->owner, through.name, allowed, err);
+	if (!through.is_held)
+		return true;
+	if (!site_has_version(s, through.site, &version->cid, allowed, err))
+		return false;
+	return *allowed || holds_key(s, f->owner, through.name, allowed, err);
 }
 
 static bool check_version(struct search *s, const struct follow *f, const struct owner_pin *pin,
@@ -161,6 +183,7 @@ static bool try_site(struct search *s, const struct follow_listing *listing, str
 		return false;
 	s->found = allowed ? pin : NULL;
 	s->is_site = true;
+	s->site = f;
 	s->site_rank = rank_of_site(f, s->name);
 	return true;
 }
@@ -169,7 +192,7 @@ static bool try_site(struct search *s, const struct follow_listing *listing, str
 static bool try_follower(struct search *s, const struct follow_listing *listing, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	bool may_serve = true;
+	bool may_serve = true, is_denied;
 	struct follow *f;
 
 	if (s->found || s->is_site)
@@ -181,6 +204,11 @@ static bool try_follower(struct search *s, const struct follow_listing *listing,
 	if (!follows_get(s->docs, (struct follow_ref){ listing->owner, s->name }, mem, &f, err))
 		return err->code == ERR_CORRUPT;
 	if (!f || f->id != listing->follow_id)
+		return true;
+	if (!deny_has_name(s->docs->store, &f->first_key, &is_denied, err))
+		return false;
+	s->is_denied |= is_denied;
+	if (is_denied)
 		return true;
 	if (!servable(s, f, listing->pin, &s->found, err))
 		return false;

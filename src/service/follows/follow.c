@@ -51,6 +51,7 @@ bool follow_see_target(struct follow *f, const struct follow_target *target)
 	if (ipns_records_cmp(&target->records, &f->records) < 0)
 		return known;
 	ipns_records_merge(&f->records, &target->records);
+	f->first_key = target->records.n > 1 ? target->records.at[0].key : (struct ipns_name){ 0 };
 	/* A domain may keep its target, and reach it through another key or none. */
 	if (known && strcmp(f->versions[f->n_versions - 1].record.key.text, last.key.text) != 0)
 		f->versions[f->n_versions - 1].record = last;

@@ -233,6 +233,49 @@ static void no_follower_serves_a_removed_site_while_its_key_is_held(void **state
 	assert_int_equal(served(r, f->name.text), 'a');
 }
 
+static void no_follower_serves_a_version_that_the_site_has_withdrawn(void **state)
+{
+	struct rig *r = *state;
+	const struct ulid first = site_that_bob_follows(r)->versions[0].pin;
+	struct pins_result result;
+
+	publish(r, 'b');
+	assert_int_equal(served(r, NAME), 'a');
+	MUST(pins_remove(
+		r->by.pins, &(struct pins_call){ .owner = docs.owner, .route = SLICE_LIT("test") },
+		&(struct pin_target){ .id = first }, 1, r->s.mem, &result, &(uint64_t){ 0 }, &err));
+	assert_int_equal(served(r, NAME), 0);
+}
+
+static struct deny_key deny(struct rig *r, const char *name)
+{
+	struct cid cid = { 0 };
+	struct deny_key key;
+
+	MUST(deny_parse_target(slice_str(arena_printf(r->s.mem, "/ipns/%s", name)), &cid, &err));
+	key = deny_key_of(&cid, DENY_MULTIHASH);
+	MUST(deny_add(r->s.store, &(struct deny){ .digest = deny_key_slice(&key) }, r->s.mem,
+		      &(bool){ false }, &err));
+	return key;
+}
+
+static void a_domain_is_denied_with_the_key_that_its_record_names(void **state)
+{
+	struct rig *r = *state;
+	const struct follow *f = site_that_bob_follows(r);
+
+	rig_publish(r, 'a', 1);
+	r->answer.target.records.at[r->answer.target.records.n++] =
+		(struct ipns_record){ .key = f->name, .sequence = 1 };
+	r->s.now += FOLLOW_EVERY_US;
+	MUST(follow_visit(&r->by,
+			  (struct follow_ref){ .owner = SLICE_LIT("bob"), .name = SLICE_LIT(NAME) },
+			  &(int64_t){ 0 }, &err));
+	assert_int_equal(served(r, NAME), 'a');
+	deny(r, KEY);
+	assert_int_equal(served(r, NAME), '!');
+}
+
 static void the_listing_that_the_previous_release_has_deleted_comes_back(void **state)
 {
 	struct rig *r = *state;
@@ -256,14 +299,8 @@ static void a_denied_name_is_not_served_signed_or_published_to(void **state)
 	const unsigned puts = network.puts;
 	struct publishing p = publishing_of(r);
 	struct pins_result result = { 0 };
-	struct deny_key key;
-	struct cid cid = { 0 };
+	const struct deny_key key = deny(r, f->name.text);
 
-	MUST(deny_parse_target(slice_str(arena_printf(r->s.mem, "/ipns/%s", f->name.text)), &cid,
-			       &err));
-	key = deny_key_of(&cid, DENY_MULTIHASH);
-	MUST(deny_add(r->s.store, &(struct deny){ .digest = deny_key_slice(&key) }, r->s.mem,
-		      &(bool){ false }, &err));
 	assert_int_equal(served(r, f->name.text), '!');
 	assert_int_equal(served(r, NAME), '!');
 	assert_int_equal(after(r, 2 * US_PER_DAY)->site.sequence, sequence);
@@ -285,6 +322,8 @@ int main(void)
 		TEST(a_record_is_put_every_few_hours_and_never_expires),
 		TEST(after_a_restore_a_renewal_waits_for_the_network),
 		TEST(no_follower_serves_a_removed_site_while_its_key_is_held),
+		TEST(no_follower_serves_a_version_that_the_site_has_withdrawn),
+		TEST(a_domain_is_denied_with_the_key_that_its_record_names),
 		TEST(the_listing_that_the_previous_release_has_deleted_comes_back),
 		TEST(a_denied_name_is_not_served_signed_or_published_to),
 	};

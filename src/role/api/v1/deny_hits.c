@@ -116,27 +116,51 @@ static void write_hits(struct json_writer *w, const char *name, const struct hit
 	json_end_array(w);
 }
 
-/* The follows of a key that the caller may read, among those that have or had a pinned version. */
+/* Writes the follows of a name that the caller may read.  *site becomes the site among them, if there is one. */
+static bool write_follows_of(struct call *c, const struct ipns_name *name, struct json_writer *w,
+			     const struct follow **site, struct err *err)
+{
+	struct slice_list owners;
+
+	if (!follows_listed_owners(DOCS(c), name, c->mem, &owners, err))
+		return false;
+	for (size_t i = 0; i < owners.n; i++) {
+		const struct follow_ref ref = { .owner = owners.at[i],
+						.name = slice_str(name->text) };
+		struct follow *f;
+		bool may;
+
+		if (!follows_get(DOCS(c), ref, c->mem, &f, err) ||
+		    !call_may(c, ACTION_PINS_READ, ref.owner, &may, err))
+			return false;
+		if (f && follow_is_site(f))
+			*site = f;
+		if (!f || !may)
+			continue;
+		json_begin_object(w);
+		json_key_str(w, "owner", ref.owner);
+		json_key_str(w, "name", ref.name);
+		json_end_object(w);
+	}
+	return true;
+}
+
+/* The follows of a key and of its site's domains, among those that have or had a pinned version. */
 static bool write_follows(struct call *c, const struct cid *cid, struct json_writer *w,
 			  struct err *err)
 {
-	const struct ipns_name name = ipns_name_of_peer(cid_multihash(cid));
-	struct slice_list owners, readable = { 0 };
+	const struct ipns_name key = ipns_name_of_peer(cid_multihash(cid));
+	const struct follow *site = NULL, *none;
+	bool ok;
 
-	if (!follows_listed_owners(DOCS(c), &name, c->mem, &owners, err))
-		return false;
-	readable.at = owners.at;
-	for (size_t i = 0; i < owners.n; i++) {
-		bool may;
-
-		if (!call_may(c, ACTION_PINS_READ, owners.at[i], &may, err))
-			return false;
-		if (may)
-			readable.at[readable.n++] = owners.at[i];
-	}
-	json_key_cstr(w, "ipns_name", name.text);
-	json_key_strings(w, "followers", readable);
-	return true;
+	json_key(w, "follows");
+	json_begin_array(w);
+	ok = write_follows_of(c, &key, w, &site, err);
+	for (size_t i = 0; ok && site && i < site->site.n_domains; i++)
+		if (site->site.domains[i].verified_at > 0)
+			ok = write_follows_of(c, &site->site.domains[i].name, w, &none, err);
+	json_end_array(w);
+	return ok;
 }
 
 void v1_write_deny_hits(struct call *c, const struct deny *row, struct json_writer *w)

@@ -20,8 +20,9 @@ static void write_members(struct json_writer *w, const struct deny *row, struct 
 	json_key_cstr(w, "digest", key_text(mem, row->digest));
 	json_key_str_if(w, "reason", row->reason);
 	json_key_time(w, "added", row->added_at);
-	if (row->cid.len > 0)
-		json_key_cid(w, row->cid, 0);
+	if (row->cid.len > 0) /* a key is shown as its name */
+		json_key_cid(w, row->cid,
+			     row->cid.len > 1 && row->cid.ptr[1] == CODEC_LIBP2P_KEY ? 'k' : 0);
 }
 
 bool v1_list_deny(struct call *c, struct err *err)

@@ -9,5 +9,5 @@ bool v1_read_deny(struct call *c, const json_t *body, struct arena *mem, struct 
 
 /* Writes the members `pin_count` and `pins` for an entry that was added: the live pins of its CID in
  * any version and codec, and those of them that the caller may read.  Both are left out if the entry
- * has only a digest, or if the store fails.  Kept content has `kept_count` and `kept`.  An IPNS key has `ipns_name` and `followers`. */
+ * has only a digest, or if the store fails.  Kept content has `kept_count` and `kept`.  An IPNS key has `follows`. */
 void v1_write_deny_hits(struct call *c, const struct deny *row, struct json_writer *w);
