@@ -96,13 +96,14 @@ static enum exit_code refused(struct client *client, long status, struct slice b
 	bool step_up = strcmp(member(mem, problem, "code", ""), "step_up_required") == 0;
 	bool rejected = status == 401 && !step_up;
 
+	client->refusal = *detail ? detail : "the request was refused";
 	if (rejected)
 		fprintf(stderr, "pinfold: %s rejected the %s", client->base,
 			client->saved_login                       ? "saved session"
 			: client->key && strchr(client->key, '.') ? "token"
 								  : "API key");
 	else
-		fprintf(stderr, "pinfold: %s", *detail ? detail : "the request was refused");
+		fprintf(stderr, "pinfold: %s", client->refusal);
 	fprintf(stderr, " (%s, HTTP %ld)\n", member(mem, problem, "code", "no code"), status);
 	if (step_up)
 		fputs("Run `pinfold login`, with --code if you use TOTP.\n", stderr);

@@ -44,7 +44,8 @@ struct client {
 	const char *pinned_key;               /* instead of any authority; NULL: none */
 	int64_t timeout_us;                   /* of a call; 0: none */
 	uint64_t kept_copies, pending_copies; /* that removals left in Kubo */
-	char *resume; /* the last Pinfold-Resume header of a download; NULL: none */
+	const char *refusal; /* the server's reason for the last call that it has refused */
+	char *resume;        /* the last Pinfold-Resume header of a download; NULL: none */
 };
 
 /* Finds server and key; no call is made yet. */

@@ -295,7 +295,7 @@ const struct command commands[] = {
 	  "with the gateway off, and its entry ends once that is pinned. No owner is created, and an owner that is newer than "
 	  "the pin gets nothing. The exit code is 1 if an entry is kept.",
 	  cmd_pin_hand_back, TO_SERVER,
-	  .options = { { "dry-run", NULL, "List the entries and what would happen, and change nothing." },
+	  .options = { { "dry-run", NULL, "List the entries, and change nothing. Quotas and policies are not checked." },
 		       { "timeout", "DURATION", "How long to wait for the pins. Default: until none has arrived for 30s." } } },
 
 	{ "follow add", "NAME", "Keep the target of an IPNS or DNSLink name pinned.",

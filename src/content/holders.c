@@ -230,6 +230,7 @@ static uint32_t take_best(struct failover *f)
 /* An incomplete copy on a node that is down must not keep a reader from saving what the others have. */
 static void note_passing_fault(struct failover *f)
 {
+	f->met_silence = true;
 	f->met_passing_fault |= failover_kind(f) == HOLDER_WHOLE || is_up(f, f->peer_no);
 }
 

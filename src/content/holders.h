@@ -59,6 +59,7 @@ struct failover { /* tries each holder once */
 	size_t n_tried; /* they follow those that are left in the array, the latest first */
 	bool met_old_worker;
 	bool met_passing_fault; /* a holder has failed in a way that may not last */
+	bool met_silence; /* any holder, also an unfinished one that is down, could not be asked */
 	bool met_damage;
 	bool met_gap;       /* an unfinished copy lacks a block, which is no damage */
 	struct err refusal; /* the last one that will; its code is ERR_NONE without one */

@@ -74,7 +74,7 @@ bool missing_find_link(struct download *d, const struct cid *root, enum pin_mode
 	const int64_t until_us = failover_now_us(&d->source.failover) + CONTAINS_SEARCH_US;
 	struct survey survey = survey_start(root, CONTAINS_BLOCKS_MAX);
 	const struct survey_block *block = survey_next(&survey);
-	bool ok = true;
+	bool ok = true, is_unsure = false;
 
 	*out = (struct containment){ 0 };
 	for (; ok && block; block = survey_next(&survey)) {
@@ -87,10 +87,13 @@ bool missing_find_link(struct download *d, const struct cid *root, enum pin_mode
 			continue;
 		if (block_source_get(&d->source, &block->cid, false, &bytes, err))
 			survey_give(&survey, bytes);
+		else if (download_fault(d) == CONTENT_ABSENT)
+			is_unsure |= d->source.failover.met_silence;
 		else
-			ok = download_fault(d) == CONTENT_ABSENT;
+			ok = false;
 	}
-	out->is_complete = out->is_found || !(block || survey.is_cut || survey.is_unsure);
+	is_unsure |= survey.is_cut || survey.is_unsure;
+	out->is_complete = out->is_found || (!block && !is_unsure);
 	survey_free(&survey);
 	return ok;
 }

@@ -133,6 +133,17 @@ bool move_find(struct store *store, struct slice source_id, struct move *out, st
 	return true;
 }
 
+bool move_is_incomplete(struct store *store, bool *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct stored s;
+
+	if (!load(store, mem, &s, err))
+		return false;
+	*out = s.row && s.move.whole && s.move.stage < STAGE_COMPLETE;
+	return true;
+}
+
 bool move_advance(struct store *store, struct slice source_id, enum move_stage stage,
 		  struct err *err)
 {

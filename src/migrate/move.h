@@ -23,6 +23,9 @@ bool move_begin(const struct documents *docs, const struct move_source *source, 
 bool move_find(struct store *store, struct slice source_id, struct move *out,
 	       struct err *err) MUST_CHECK;
 
+/* Whether a whole move has begun, and not brought all of its source yet. */
+bool move_is_incomplete(struct store *store, bool *out, struct err *err) MUST_CHECK;
+
 /* Records that a whole move has reached at least this stage, after all earlier writes. */
 bool move_advance(struct store *store, struct slice source_id, enum move_stage stage,
 		  struct err *err) MUST_CHECK;

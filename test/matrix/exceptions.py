@@ -17,7 +17,7 @@ TABLE = (
     Deviation(RESTORE, "Sessions: statuses", [401, 401], "A session may have been revoked since the backup."),
     Deviation(RESTORE, "Links: upload is known", False, "An upload link may have been used up since the backup."),
     Deviation(RESTORE, "Leaver: upload link", False, "An upload link may have been used up since the backup."),
-    Deviation(TOTAL_LOSS, "Webhooks: announcements", 2, "A pin that has lost its content is announced when that is back."),
+    Deviation(TOTAL_LOSS, "Webhooks: announcements", 2, "A pin is announced again when its content is back."),
     Deviation(CLOSING, "Leaver: invoices", UNCHANGED, "Invoices are accounting records."),
     Deviation(CLOSING, "Leaver: audit log", UNCHANGED, "The audit log is a chain, and is erased only on request."),
     Deviation(CLOSING, "Leaver: shared content", UNCHANGED, "Another owner has pinned it."),

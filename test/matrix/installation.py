@@ -48,7 +48,7 @@ def first_of_month(day, months_later):
 
 
 class Installation:
-    """Its clock runs in the middle of next month, so that no day or month ends during a test.  Kubo accepts its records."""
+    """Its clock runs in the middle of next month, so no day or month ends in a test, and Kubo accepts its records."""
 
     def __init__(self, test, program=servers.PROGRAM):
         self.test, self.home = test, test.dir / test._testMethodName[:40]

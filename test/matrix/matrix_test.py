@@ -2,6 +2,7 @@
 """An installation that uses every feature goes through each operation of the manual, and its users see the same."""
 
 import json
+import re
 import shutil
 
 import servers
@@ -21,33 +22,37 @@ class Restoring(Matrix):
         self.it.cli("owner", "set", "late", "--max-bytes", "100MB")
         self.renewed = self.it.add("late", "renewed", "--ttl", "15m")
         self.kept = self.it.add("late", "kept", "--ttl", "15m")
-        until(lambda: self.is_indexed(self.kept), "it is written")
-        self.waiting = self.it.post(f"/v1/pins/{self.kept['id']}/replace", {"cid": cid_of("late"), "zones": ["nowhere"], "ttl": "15m"},
-                                    self.it.p.owner_key("late"))
+        until(lambda: self.entries_of(self.kept), "it is written")
+        body = {"cid": cid_of("late"), "zones": ["nowhere"], "ttl": "15m"}
+        self.waiting = self.it.post(f"/v1/pins/{self.kept['id']}/replace", body, self.it.p.owner_key("late"))
 
     def after_backup(self):
         it = self.it
         for pin in self.renewed, self.waiting:
             it.run("pin", "update", pin["id"], "--ttl", "30d", owner="late")
         self.newer = [it.add("late", f"newer {n}", size=6 * MIB) for n in range(2)]
+        it.run("pin", "add", self.newer[0]["cid"], "--name", "newer 0", "--copies", 1, "--wait", owner="late")
         self.of_newcomer = it.add("newcomer", "first")
-        until(lambda: all(self.is_indexed(pin) for pin in (*self.newer, self.of_newcomer)), "they are written")
+        until(lambda: all(self.entries_of(pin) for pin in (self.newer[1], self.of_newcomer)), "they are written")
+        until(lambda: self.entries_of(self.newer[0]) == 2, "both of its pins are indexed")
 
-    def is_indexed(self, pin):
-        return any(f"/index/{pin['cid']}/" in key for key in self.it.bucket.keys())
+    def entries_of(self, pin):
+        return sum(f"/index/{pin['cid']}/" in key for key in self.it.bucket.keys())
 
     def hand_back(self):
         it, pins = self.it, [self.renewed, self.kept, *self.newer]
 
         def named():
-            return {entry["cid"] for entry in it.pins(FOUND) if "former_owner" in entry["meta"]}
+            return sorted(entry["cid"] for entry in it.pins(FOUND) if "former_owner" in entry["meta"])
 
         it.cli("offsite", "sync", "--take-over")
-        until(lambda: named() == {pin["cid"] for pin in (*pins, self.of_newcomer)}, "the newer pins have entries")
+        cids = sorted(pin["cid"] for pin in (*pins, self.newer[0], self.of_newcomer))
+        until(lambda: named() == cids, "the newer pins have entries")
         it.p.owner_key("newcomer")  # who may be somebody else
         printed = it.paste("undo.md", "Giving entries back", may_fail=["hand-back"])
         self.assertRegex(printed, f"{self.of_newcomer['cid']}.*newer than")
-        self.assertEqual((named(), it.pins("newcomer")), ({self.of_newcomer["cid"]}, []))
+        self.assertEqual((named(), it.pins("newcomer")), ([self.of_newcomer["cid"]], []))
+        self.assertEqual(len(it.pins("late")), len(pins) + 1)  # two of them have the same CID and name
         back = {pin["name"]: pin for pin in it.pins("late")}
         self.assertEqual([it.content("late", back[pin["name"]]["id"]) for pin in pins], [pin["data"] for pin in pins])
         self.assertEqual([it.visit(f"/ipfs/{pin['cid']}") for pin in pins], [404] * len(pins))
@@ -160,17 +165,18 @@ class Removals(Matrix):
 
         site = self.probes["NoticedSite"]
         printed = it.paste("take-down.md", "A site", NAME=site.site["name"])
-        for word in "phisher", "accomplice", *site.versions:
-            self.assertIn(word, printed)
+        listed, key = re.findall(r"([\w.]+)\)? of owner (\w+)", printed), site.site["name"]
+        self.assertCountEqual(listed, [(key, "phisher"), (key, "accomplice"), (site.domain, "accomplice")])
+        for cid in site.versions:
+            self.assertIn(cid, printed)
         until(lambda: site.look_at_site() == dict.fromkeys(("address", "domain", "record"), 410) | {"certificate": 404},
               "the name is not served")
         it.publish("phisher", "docs", "again", code=1)
         self.assertRegex(self.take_down(site.versions[1]), f"(?s)docs.*{site.versions[0]}.*Removed")
         self.assertEqual(it.visit("/", site.domain), 410)
         self.take_down(site.versions[0])
-        for owner in "phisher", "accomplice":
-            it.paste("take-down.md", "A site", 1, NAME=site.site["name"], OWNER=owner)
-        it.cli("follow", "rm", site.domain, "--owner", "accomplice")
+        for name, owner in listed:
+            it.paste("take-down.md", "A site", 1, NAME=name, OWNER=owner)
         self.expect_gone("NoticedSite")
         self.check()
 

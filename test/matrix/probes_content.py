@@ -204,4 +204,5 @@ class Attention(Probe):
     def look(self):
         reply = self.it.get("/v1/attention")
         codes = {item["code"] for item in reply["items"] if item["severity"] != "info"}
-        return {"items": tuple(sorted(codes - {"invoices_failing"}))}  # a process reports that only after its own hourly run
+        codes.discard("invoices_failing")  # a process reports that only after its own hourly run
+        return {"items": tuple(sorted(codes))}

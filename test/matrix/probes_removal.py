@@ -68,11 +68,11 @@ class Leaver(WithSite, Probe):
         self.first_record = it.run("audit", "ls", "--since", it.today, owner="leaver")[0]
 
     def look(self):
-        it = self.it
+        it, cids = self.it, (self.own["cid"], self.kept["cid"], *self.versions)
         return {name: is_served(page) for name, page in self.look_at_site().items()} | {
             "key": it.status("GET", "/v1/pins", self.key) == 200,
             "pins": len(it.pins("leaver")),
-            "on the node": sum(it.node.pinned(cid) is not None for cid in (self.own["cid"], self.kept["cid"], *self.versions)),
+            "on the node": sum(it.node.pinned(cid) is not None for cid in cids),
             "served": is_served(it.visit(f"/ipfs/{self.own['cid']}")),
             "download link": it.status("GET", self.download, "") == 200,
             "upload link": "used up" in post(it.p, self.upload, a=b"twice").json["detail"],

@@ -115,7 +115,7 @@ class Backups(servers.Story):
         self.assertEqual([*scratch.iterdir(), *p.dir.glob("store.old-*")], [])
 
     def kill_a_restore(self, p, part, *args):
-        command, env = [PROGRAM, "store", "restore", "-", *args], p.env(TMPDIR=str(self.home), **OFFLINE)
+        command, env = [PROGRAM, "store", "restore", "-", *args], p.env(key=False, TMPDIR=str(self.home), **OFFLINE)
         with subprocess.Popen(command, env=env, stdin=subprocess.PIPE) as run:
             until(lambda: list(self.home.glob(part)), "the restore has begun")
             run.kill()
@@ -137,7 +137,7 @@ class Backups(servers.Story):
         p.stop()
         for part in "store.new-*", "store.part":
             if part == "store.part":
-                shutil.rmtree(p.dir)
+                shutil.rmtree(p.dir / "store")
             self.kill_a_restore(p, f"{p.dir.relative_to(self.home)}/{part}", "--replace", "--data", p.dir)
             refused = subprocess.run(p.command, env=p.env(key=False), capture_output=True, timeout=60, check=False)
             self.assertIn(b"a restore of the store was interrupted", refused.stderr)

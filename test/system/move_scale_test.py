@@ -38,8 +38,8 @@ class Move(servers.Story):
         store = {"scylla_hosts": cassandra.hosts[0], "scylla_replication": replication(1)}
         target, port = DefaultMember(self.dir / "target", **store).start(), free_port()
         self.addCleanup(target.kill)
-        key = target.owner_key("ops", "worker")
-        worker = Worker(self.dir / "worker", [target.url], key, urls, waits={}, worker_metrics_listen=f"127.0.0.1:{port}")
+        key, listen = target.owner_key("ops", "worker"), f"127.0.0.1:{port}"
+        worker = Worker(self.dir / "worker", [target.url], key, urls, waits={}, worker_metrics_listen=listen)
         self.addCleanup(worker.kill)
         worker.start()
         until(lambda: sum(peer["up"] for peer in target.peers()) == len(urls), "the nodes are up")

@@ -194,7 +194,8 @@ class Migration(WithKept):
     def test_a_whole_move_keeps_the_kept_content_for_its_pin(self):
         self.start(3)
         cid, _, middle = self.stuck("site")
-        last = self.p.ask("POST", f"/v1/pins/{middle}/replace", {"cid": cid_of("last"), "zones": ["nowhere"]}).json["id"]
+        body = {"cid": cid_of("last"), "zones": ["nowhere"]}
+        last = self.p.ask("POST", f"/v1/pins/{middle}/replace", body).json["id"]
         copies, migrate = self.copies(cid), self.start_target()
         p = self.p
         self.assertNotIn(cid, p.cli(*migrate).stderr)
@@ -248,6 +249,33 @@ class Migration(WithKept):
         migrate = self.start_target()
         self.assertIn("separate pin", self.p.cli(*migrate, "--owner", "heir").stderr)
         self.p.cli("pin", "wait", cid, "--owner", "heir")
+
+
+class Contains(servers.Story):
+    def test_an_unfinished_pin_is_found_or_named_when_its_node_is_down(self):
+        kubos = servers.Kubos(self.dir, 2)
+        self.addCleanup(kubos.stop)
+        other, holder = kubos.nodes
+        p = servers.Pinfold(self.dir / "server", [other.url, holder.url], worker_stall_timeout="3s", peer_grace="1h")
+        self.addCleanup(p.stop)
+        p.start()
+        denied, absent = (holder.put_block(text) for text in (b"denied", b"absent"))
+        empty = holder.rpc("files/stat", arg="/").json["Hash"]
+
+        def with_link(folder, name, cid):
+            return holder.ipfs("object", "patch", "add-link", folder, name, cid).strip()
+
+        inner = with_link(empty, "denied", denied)
+        root = with_link(with_link(empty, "inner", inner), "missing", absent)
+        holder.rpc("block/rm", arg=absent)
+        pin = p.pin(root, replicas=2)
+        p.cli("deny", "add", denied)
+        until(lambda: other.has(inner) and p.status(pin) != "queued", "both nodes have a part")
+        until(lambda: pin in p.cli("pin", "ls", "--contains", denied, "--json").stdout, "the pin is found")
+        self.assertEqual(p.cli("pin", "ls", "--contains", cid_of("elsewhere"), "--json").stdout, "")
+        holder.kill()
+        other.rpc("block/rm", arg=inner)
+        self.assertIn(pin, p.cli("pin", "rm", "--contains", denied, "--dry-run", code=1).stderr)
 
 
 class TwoServers(WithKept):

@@ -140,17 +140,23 @@ enum exit_code cmd_migrate_finish(struct invocation *in)
 	CLEANUP(json) json_t *reply = NULL;
 	enum exit_code code = client_open(in, &client);
 	json_int_t waiting;
+	bool is_moving;
 
 	if (!code)
 		code = client_call(&client, "POST", "/v1/migration/finish", NULL, &reply);
 	if (code)
 		return code;
 	waiting = json_integer_value(json_object_get(reply, "sharded_pins_waiting"));
+	is_moving = json_is_true(json_object_get(reply, "move_incomplete"));
 	if (client.json)
 		print_json(reply);
-	else
+	else if (!is_moving)
 		puts("The migration is finished. Removing a migrated pin now unpins it in Kubo.");
-	if (json_is_true(json_object_get(reply, "import_incomplete")))
+	if (is_moving)
+		fputs("pinfold: The move from another store is not complete. Repeat `pinfold "
+		      "migrate --from-store`, then run `pinfold migrate finish` again.\n",
+		      stderr);
+	else if (json_is_true(json_object_get(reply, "import_incomplete")))
 		fputs("pinfold: An import did not complete, so the shards of sharded pins stay "
 		      "pinned. Repeat the `pinfold migrate` command, then run `pinfold migrate "
 		      "finish` again.\n",

@@ -96,7 +96,7 @@ static bool owner_existed(struct hand_back *h, const struct ulid *former, struct
 
 /* ---- making the pins ---- */
 
-/* A pin that an earlier run or the owner has made since.  The former pin itself may be about to expire. */
+/* The pin that an earlier run has made for this entry. */
 static enum exit_code find_successor(struct client *client, const json_t *entry,
 				     const char *former_id, json_t **out)
 {
@@ -108,22 +108,18 @@ static enum exit_code find_successor(struct client *client, const json_t *entry,
 						NULL, &page);
 	const json_t *pins = json_object_get(page, "pins");
 
-	for (size_t i = 0; !*out && i < json_array_size(pins); i++) {
-		json_t *pin = json_array_get(pins, i);
-
-		if (is(pin, "mode", "direct") && !is(entry, "mode", "direct"))
-			continue;
-		if (strcmp(member(mem, pin, "name", ""), member(mem, entry, "name", "")) == 0 &&
-		    strcmp(member(mem, pin, "id", ""), former_id) > 0)
-			*out = json_incref(pin);
-	}
+	for (size_t i = 0; !*out && i < json_array_size(pins); i++)
+		if (is(json_object_get(json_array_get(pins, i), "meta"), META_FORMER_ID, former_id))
+			*out = json_incref(json_array_get(pins, i));
 	return code;
 }
 
-static enum exit_code create_pin(struct client *client, const json_t *entry, json_t **out)
+static enum exit_code create_pin(struct client *client, const json_t *entry, const char *former_id,
+				 json_t **out)
 {
 	static const char *const copied[] = { "cid", "name", "mode" };
-	CLEANUP(json) json_t *body = json_pack("{ss}", "gateway", "off");
+	CLEANUP(json)
+	json_t *body = json_pack("{ss s{ss}}", "gateway", "off", "meta", META_FORMER_ID, former_id);
 
 	for (size_t i = 0; i < ARRAY_LEN(copied); i++)
 		if (json_object_get(entry, copied[i]))
@@ -155,18 +151,19 @@ static enum exit_code offer(struct hand_back *h, const json_t *entry, json_t *ro
 	enum exit_code code;
 
 	h->client.owner = json_string_value(json_object_get(row, "owner"));
-	why = obstacle(h, former_id, mem);
+	why = json_is_true(json_object_get(json_object_get(entry, "entry"), "denied"))
+		      ? "it is on the deny list"
+		      : obstacle(h, former_id, mem);
 	if (why) {
 		keep(h, row, why);
 		return EXIT_DONE;
 	}
+	h->client.refusal = "the server did not answer";
 	code = find_successor(&h->client, entry, former_id, &pin);
 	if (!code && !pin && !is_given(h->client.in, "dry-run"))
-		code = create_pin(&h->client, entry, &pin);
+		code = create_pin(&h->client, entry, former_id, &pin);
 	if (code)
-		keep(h, row,
-		     code == EXIT_UNREACHABLE ? "the server did not answer"
-					      : "the server refused the pin");
+		keep(h, row, h->client.refusal);
 	else if (pin)
 		json_object_set(row, "id", json_object_get(pin, "id"));
 	return code == EXIT_UNREACHABLE ? code : EXIT_DONE;

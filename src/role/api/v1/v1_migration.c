@@ -2,6 +2,7 @@
 #include "migrate/accounts.h"
 #include "migrate/export.h"
 #include "migrate/holders.h"
+#include "migrate/move.h"
 #include "migrate/shards.h"
 #include "migrate/wire.h"
 #include "migrate/writer.h"
@@ -327,16 +328,18 @@ bool v1_migration_finish(struct call *c, struct err *err)
 	const struct api_options *o = &c->api->options;
 	struct json_writer w = reply_writer(c);
 	struct shards_retired shards;
+	bool is_moving;
 
 	if (!shards_retire(o->store, o->pins, &shards, err) || !adoption_finish(o->store, err))
 		return false;
-	if (!order_scan(c, err))
+	if (!order_scan(c, err) || !move_is_incomplete(o->store, &is_moving, err))
 		return false;
 	order_log(c, "finish migration", "", "pending", "finished");
 	json_begin_object(&w);
 	json_key_u64(&w, "shard_parts_removed", shards.removed);
 	json_key_u64(&w, "sharded_pins_waiting", shards.roots_waiting);
 	json_key_bool(&w, "import_incomplete", shards.incomplete);
+	json_key_bool(&w, "move_incomplete", is_moving);
 	json_end_object(&w);
 	return reply_json(c, 200);
 }
