@@ -28,6 +28,12 @@ def run_examples(p, page, directory, **variables):
     return run_script(p, "".join(examples(page, "sh")), directory, **variables)
 
 
+def take_down_steps():
+    """The four steps without an off-site copy.  test/matrix runs the other blocks."""
+    deny, remove, remove_unfinished, _, collect, check, _, _ = examples("operating/take-down.md", "sh")
+    return deny, remove + remove_unfinished, collect, check
+
+
 def run_script(p, script, directory, **variables):
     env = p.env(URL=p.url, PINFOLD_DATA=str(p.dir), PATH=f"{os.path.dirname(servers.PROGRAM)}:{os.environ['PATH']}")
     done = subprocess.run(["bash", "-euxo", "pipefail", "-c", script], env=env | variables, cwd=directory,
@@ -128,7 +134,7 @@ class Tasks(ContentStory):
         self.p.cli("pin", "update", "bad", "--owner", "keeper", "--cid", cid_of("never"), "--zone", "nowhere")
         until(lambda: "kept" in self.pin("bad", "--owner", "keeper"), "the replaced content is kept")
         for node in self.nodes:
-            run_examples(self.p, "operating/take-down.md", self.dir, CID=cid, NODE=node.id, KUBO=node.url)
+            run_script(self.p, "".join(take_down_steps()), self.dir, CID=cid, NODE=node.id, KUBO=node.url)
             self.assertFalse(node.has(cid))
         self.assertEqual(self.p.cli("pin", "ls", cid, "--all-owners", "--json").stdout, "")
         self.assertEqual(servers.ask(self.gateway, "GET", f"/ipfs/{cid}").status, 410)
@@ -142,7 +148,7 @@ class Tasks(ContentStory):
         for cid in (v0, v1):
             self.p.cli("pin", "add", cid, "--owner", "holder", "--zone", "local", "--wait")
         self.assertLessEqual({v0, v1}, node.pins())
-        deny, remove, collect, check = examples("operating/take-down.md", "sh")
+        deny, remove, collect, check = take_down_steps()
         wait, gc = collect.splitlines(keepends=True)
 
         def run(script, cid):
