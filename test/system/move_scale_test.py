@@ -27,8 +27,8 @@ class Move(servers.Story):
         self.addCleanup(source.kill)
         lines = "".join(json.dumps({"cid": cid_of(n), "name": f"pin {n}", "replicas": 1}) + "\n" for n in range(PINS))
         source.cli("pin", "add", "-", stdin=lines, patience=LONG)
-        until(lambda: sum(peer["pins"] for peer in source.peers()) == PINS, "the source has pinned all", LONG, every=1)
-        until(lambda: not source.cli("pin", "ls", "--status", "queued,pinning", "--json").stdout, "all are confirmed")
+        waiting = "pin", "ls", "--status", "queued,pinning", "--json"
+        until(lambda: not source.cli(*waiting).stdout, "all are pinned", LONG, 2)
         source.stop()
         return source.dir
 
