@@ -10,7 +10,8 @@
 #include "service/recovery.h"
 #include "store/schema.h"
 
-#define BATCH_BYTES      ((size_t)128 << 10) /* with one more row, below the default http.max_body */
+#define BATCH_BYTES \
+	((size_t)128 << 10) /* half of the default http.max_body; a larger row goes alone */
 #define PAGE             1000
 #define CONDITIONAL_ROWS 25 /* on a cluster each is a transaction of its own */
 
@@ -191,18 +192,22 @@ static enum exit_code send_batch(struct row_batch *b)
 
 enum exit_code row_batch_add(struct row_batch *b, const void *row)
 {
-	struct json_writer w = json_writer(&b->json);
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct json_writer w = json_writer(&text);
+	enum exit_code code;
 
+	row_json_write(&w, b->table, row);
+	if (b->n > 0 && b->json.len + text.len > BATCH_BYTES && (code = send_batch(b)))
+		return code;
 	if (!b->mem) {
 		b->mem = arena_new();
 		b->rows = arena_new_array(b->mem, const void *, MIGRATE_BATCH_MAX);
 	}
 	if (b->n > 0)
 		buf_add_byte(&b->json, ',');
-	row_json_write(&w, b->table, row);
+	buf_add_slice(&b->json, buf_slice(&text));
 	b->rows[b->n++] = row_copy(b->table, row, b->mem);
-	return b->n < (b->table == TABLE_EVENT_LOG ? MIGRATE_BATCH_MAX : CONDITIONAL_ROWS) &&
-			       b->json.len < BATCH_BYTES
+	return b->n < (b->table == TABLE_EVENT_LOG ? MIGRATE_BATCH_MAX : CONDITIONAL_ROWS)
 		       ? EXIT_DONE
 		       : send_batch(b);
 }
