@@ -137,11 +137,11 @@ class Backups(servers.Story):
         p.stop()
         for part in "store.new-*", "store.part":
             if part == "store.part":
-                shutil.rmtree(p.dir / "store")
+                shutil.rmtree(p.dir)  # as on a new machine
             self.kill_a_restore(p, f"{p.dir.relative_to(self.home)}/{part}", "--replace", "--data", p.dir)
             refused = subprocess.run(p.command, env=p.env(key=False), capture_output=True, timeout=60, check=False)
             self.assertIn(b"a restore of the store was interrupted", refused.stderr)
-            pipe(p, "store", "restore", "-", "--replace", "--data", p.dir, stdin=archive, **OFFLINE)
+            pipe(p, "store", "restore", "-", "--replace", "--data", p.dir, stdin=archive, key=False, **OFFLINE)
             self.assertEqual([*p.dir.glob(part), *p.dir.glob("*.restoring")], [])
         self.assertEqual([pin["cid"] for pin in ask(p.start(), "pin", "ls", owner="admin")], [cid_of("kept")])
 
