@@ -19,6 +19,7 @@ role = declare_dependency(
     'reconciler/shared_orders.c',
     'reconciler/spread.c',
     'reconciler/recent_drift.c',
+    'reconciler/sweep.c',
     'reconciler/sweep_count.c',
     'reconciler/sweep_orders.c',
     'reconciler/walk.c',
