@@ -62,6 +62,23 @@ class Rehearsal(Moves):
         until(lambda: p.ask("GET", "/v1/offsite").json.get("other_writer"), "the rehearsal only reads")
         production.cli("offsite", "sync")
 
+    def test_a_cluster_store_that_never_stopped_keeps_the_folder(self):
+        scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1, "--strict")
+        self.addCleanup(scylla.stop)
+        replication = "{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}"
+        store = {"kind": "scylla", "scylla": {"hosts": ["127.0.0.1"], "port": scylla.port, "replication": replication}}
+        source = self.home / "production.json"
+        source.write_text(json.dumps(json.loads(self.config.read_text()) | {"store": store}))
+        production = self.p = servers.Pinfold(self.home, [self.node.url], config=str(source)).start()
+        self.addCleanup(production.stop)
+        self.add()
+        self.sync()
+        p = servers.Pinfold(self.home / "test", [self.fake().url], config=str(self.config)).start()
+        self.addCleanup(p.stop)
+        p.cli("migrate", "--from-store", source, "--skip-missing-nodes")
+        until(lambda: p.ask("GET", "/v1/offsite").json.get("other_writer"), "the rehearsal only reads")
+        production.cli("offsite", "sync")
+
     def test_the_finish_of_an_interrupted_move_fails(self):
         p = self.serve()
         p.ask("POST", "/v1/migration/source", {"source": "0" * 26, "write": True})
@@ -85,6 +102,16 @@ class Merge(Moves):
 
 
 class BesideThePreviousRelease(Moves):
+    def test_its_client_moves_a_store_and_the_content_is_written_again(self):
+        with mock.patch.object(servers, "PROGRAM", servers.released_program()):
+            source, pin = self.leave_source()
+        p, old = self.serve_target(), self.folders(pin)
+        with mock.patch.object(servers, "PROGRAM", servers.released_program()):
+            p.cli("migrate", "--from-store", source)
+            p.cli("migrate", "finish")
+        self.assertEqual(self.sync()["pins_written"], 1)
+        self.assertLess(old, self.folders(pin))
+
     def test_nothing_is_deleted_while_one_of_its_servers_is_left(self):
         source, pin = self.leave_source()
         scylla = servers.FakeScylla("--nodes", 1, "--replicas", 1, "--strict")

@@ -43,10 +43,12 @@ static enum exit_code tell_source(struct store_move *s, enum move_stage stage,
 	return EXIT_DONE;
 }
 
-/* The original of a backup may still run, so the target must not take its mark at once. */
+/* The original of a backup may still run, and so may the servers of a cluster store.  The target must not take their mark
+ * at once. */
 static bool read_folder(struct store_move *s, struct err *err)
 {
 	const struct documents docs = { .store = s->from->store, .clock = &s->from->clock };
+	const bool may_run = s->stale || s->from->cluster;
 	struct arena *mem = s->m->in->mem;
 	struct offsite_status status;
 	struct offsite_folder folder;
@@ -62,7 +64,7 @@ static bool read_folder(struct store_move *s, struct err *err)
 		s->folder = (struct offsite_folder){ .name = folder.name,
 						     .source_writer = offsite_writer_id(
 							     docs.store, &folder, holds.epoch),
-						     .source_serial = s->stale ? 0 : serial };
+						     .source_serial = may_run ? 0 : serial };
 	return true;
 }
 
