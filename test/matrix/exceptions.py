@@ -1,6 +1,7 @@
 """What an operation keeps or ends on purpose, against the rule of the matrix."""
 
 import typing
+from unittest.mock import ANY
 
 RESTORE, TOTAL_LOSS, CLOSING = "restore", "total loss", "closing"
 UNCHANGED = object()
@@ -18,10 +19,14 @@ TABLE = (
     Deviation(RESTORE, "Links: upload is known", False, "An upload link may have been used up since the backup."),
     Deviation(RESTORE, "Leaver: upload link", False, "An upload link may have been used up since the backup."),
     Deviation(TOTAL_LOSS, "Webhooks: announcements", 2, "A pin is announced again when its content is back."),
+    Deviation(TOTAL_LOSS, "Webhooks: waiting", ANY, "That second message may have been tried by now."),
     Deviation(CLOSING, "Leaver: invoices", UNCHANGED, "Invoices are accounting records."),
     Deviation(CLOSING, "Leaver: audit log", UNCHANGED, "The audit log is a chain, and is erased only on request."),
     Deviation(CLOSING, "Leaver: shared content", UNCHANGED, "Another owner has pinned it."),
 )
+
+# A process reports these after three of its own hourly runs.  The probe of the invoices compares their cause instead.
+DELAYED_ITEMS = frozenset({"invoices_failing"})
 
 # No probe can leave these kinds in a store: each lasts only while one order, repair or process is under way.
 TRANSIENT_KINDS = ("failing_jobs", "offsite_order", "recount", "reconciliation")

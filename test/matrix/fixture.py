@@ -27,6 +27,7 @@ EXPECTED = {
     "SecondFactors: with a code": True,
     "Links: upload is known": True,
     "AuditLog: problems": [],
+    "Invoices: not issued": [b"1"],
     "Pins: content": [True, True, True],
     "Pins: gateway": [True, True, False],
     "KeptContent: on the node": True,

@@ -4,9 +4,10 @@
 import json
 import re
 import shutil
+import subprocess
 
 import servers
-from database_user import manual_blocks
+from database_user import attention, manual_blocks
 from exceptions import CLOSING, RESTORE, TOTAL_LOSS
 from fixture import PROBES, Matrix
 from lost_found_test import FOUND
@@ -39,7 +40,26 @@ class Restoring(Matrix):
     def entries_of(self, pin):
         return sum(f"/index/{pin['cid']}/" in key for key in self.it.bucket.keys())
 
-    def hand_back(self):
+    def kill_a_restore(self):
+        it, env = self.it, self.it.p.env(key=False, PINFOLD_SERVER=None)
+        command = [servers.PROGRAM, "store", "restore", "-", "--data", it.p.dir]
+        with subprocess.Popen(command, env=env, stdin=subprocess.PIPE) as restore:
+            until((it.p.dir / "store.part").exists, "the restore has begun")
+            restore.kill()
+        with self.assertRaisesRegex(AssertionError, "a restore of the store was interrupted"):
+            it.start()
+
+    def meet_obstacles(self):
+        """Each entry that cannot be given back is listed with its reason."""
+        it, denied = self.it, self.newer[1]["cid"]
+        it.cli("deny", "add", denied)
+        self.assertRegex(it.cli("pin", "hand-back", "--dry-run", code=1).stdout, f"{denied}.*kept.*deny list")
+        it.cli("deny", "rm", denied)
+        it.cli("owner", "set", "late", "--max-pins", 1)
+        self.assertRegex(it.cli("pin", "hand-back", code=1).stdout, "late.*kept.*(quota|limit)")
+        it.cli("owner", "set", "late", "--max-pins", 100)
+
+    def hand_back(self, *first_steps):
         it, pins = self.it, [self.renewed, self.kept, *self.newer]
 
         def named():
@@ -49,6 +69,8 @@ class Restoring(Matrix):
         cids = sorted(pin["cid"] for pin in (*pins, self.newer[0], self.of_newcomer))
         until(lambda: named() == cids, "the newer pins have entries")
         it.p.owner_key("newcomer")  # who may be somebody else
+        for step in first_steps:
+            step()
         printed = it.paste("undo.md", "Giving entries back", may_fail=["hand-back"])
         self.assertRegex(printed, f"{self.of_newcomer['cid']}.*newer than")
         self.assertEqual((named(), it.pins("newcomer")), ([self.of_newcomer["cid"]], []))
@@ -76,7 +98,7 @@ class Backup(Restoring):
         it.start()
         it.restart_worker()
         it.paste(*section, 2, replace=words)
-        self.hand_back()
+        self.hand_back(self.meet_obstacles)
         self.check(RESTORE)
         self.probes["RemovedPins"].undo()
 
@@ -93,6 +115,8 @@ class FireDrill(Restoring):
         shutil.rmtree(it.p.dir)
         it.replace_node()
         it.set_clock(it.now() + 1200)
+        self.kill_a_restore()
+        shutil.rmtree(it.p.dir)
         it.start()  # as a new installation does
         it.paste(*section, 0)
         self.assertEqual(it.status("GET", "/v1/status", admin_key), 200)
@@ -113,16 +137,19 @@ class Move(Matrix):
         scylla.order(f"clock {it.skew_s}")
         it.replace_server(store="scylla", scylla_hosts="127.0.0.1", scylla_port=str(scylla.port), planner_poll="1s",
                           scylla_replication="{'class': 'NetworkTopologyStrategy', 'replication_factor': 1}")
+        until(lambda: "nodes_shared" in attention(it.p), "the pins of the source are seen on the node")
         it.paste(*section, 0, replace={"/var/lib/pinfold": source})
         removed = self.probes["RemovedPins"].pin["cid"]
         self.assertIn("migrate finish", it.cli("offsite", "rm", removed, code=1).stderr)
         it.paste(*section, 1)
+        self.assertNotIn("nodes_shared", attention(it.p))  # without waiting for the next inventory check
         self.check()
         self.probes["RemovedPins"].undo()
         noticed = self.probes["NoticedFile"].pin["cid"]
         it.cli("pin", "rm", "--cid", noticed, "--all-owners", "--yes")
         it.cli("offsite", "rm", noticed)
         self.assertFalse(it.in_bucket(noticed))
+        self.probes["Sites"].deny_by_list()
 
 
 class Upgrade(Matrix):
@@ -169,8 +196,7 @@ class Removals(Matrix):
         self.assertCountEqual(listed, [(key, "phisher"), (key, "accomplice"), (site.domain, "accomplice")])
         for cid in site.versions:
             self.assertIn(cid, printed)
-        until(lambda: site.look_at_site() == dict.fromkeys(("address", "domain", "record"), 410) | {"certificate": 404},
-              "the name is not served")
+        site.await_denial()
         it.publish("phisher", "docs", "again", code=1)
         self.assertRegex(self.take_down(site.versions[1]), f"(?s)docs.*{site.versions[0]}.*Removed")
         self.assertEqual(it.visit("/", site.domain), 410)
@@ -184,6 +210,7 @@ class Removals(Matrix):
             it.paste("owners.md", "Remove an owner", block, replace={"acme": "leaver"})
         self.expect_gone("Leaver")
         self.check(CLOSING)
+        self.probes["Sites"].deny_by_list()
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 import datetime
 import json
+import re
 
 import standardwebhooks
 from installation import first_of_month
@@ -46,6 +47,7 @@ class Invoices(Probe):
         it, days = self.it, {"from": self.it.first_day, "to": self.it.today - datetime.timedelta(1)}
         return {owner: invoices(it, owner) for owner in self.owners} | {
             "usage": it.get("/v1/usage/daily", "payer", **days),
+            "not issued": re.findall(rb'not_issued"} (\d+)', it.p.ask("GET", "/metrics").body),
             "metered": pick(it.get("/v1/usage/check", "payer"), "metered_bytes"),
             "terms": [it.get("/v1/prices"), it.get("/v1/billing/seller"), it.get("/v1/account", "payer")["email"]]}
 
@@ -132,7 +134,7 @@ class Webhooks(Probe):
         closed = f"http://127.0.0.1:{it.unused_port}"
         [self.failing] = it.run("webhook", "add", closed, "--events", "pin.pinned", owner="unhooked")
         it.add("unhooked", "waiting")
-        until(lambda: self.look()["waiting"], "a delivery has failed")
+        [self.waiting] = until(self.failed_messages, "a delivery has failed")
 
     def announcements(self):
         return [payload["data"].get("name") for payload in self.it.receiver.accepted().values()].count("announced")
@@ -145,10 +147,12 @@ class Webhooks(Probe):
         expected = standardwebhooks.Webhook(self.hook["secret"]).sign(headers["webhook-id"], sent_at, body.decode())
         return headers["webhook-signature"] == expected
 
+    def failed_messages(self):
+        return {row["id"] for row in self.it.get(f"/v1/webhooks/{self.failing['id']}/log", "unhooked")["attempts"]}
+
     def look(self):
-        log = self.it.get(f"/v1/webhooks/{self.failing['id']}/log", "unhooked")["attempts"]
         return {"signed with its secret": self.is_signed(), "announcements": self.announcements(),
-                "waiting": min(log, key=lambda attempt: attempt["time"])["id"] if log else None}
+                "first waits": self.waiting in self.failed_messages(), "waiting": len(self.failed_messages())}
 
 
 def import_before_first_start(it):

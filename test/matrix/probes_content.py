@@ -3,6 +3,7 @@
 import json
 import re
 
+from exceptions import DELAYED_ITEMS
 from lost_found_test import FOUND, plant
 from origins_test import Gateway
 from probe import Probe, pick
@@ -136,6 +137,10 @@ class WithSite:
                 "certificate": it.visit(f"/tls-check?domain={self.domain}"),
                 "record": self.site["cid"].encode() in record if isinstance(record, bytes) else record}
 
+    def await_denial(self):
+        denied = dict.fromkeys(("address", "domain", "record"), 410) | {"certificate": 404}
+        until(lambda: self.look_at_site() == denied, "the name is not served")
+
 
 class Sites(WithSite, Probe):
     kinds = ("site_key",)
@@ -146,6 +151,14 @@ class Sites(WithSite, Probe):
     def look(self):
         key = self.it.p.ask("POST", "/v1/sites/docs/key/export", {}, headers={"Pinfold-Owner": "studio"})
         return self.look_at_site() | {"key": key.json, "versions": [pin["cid"] for pin in self.it.pins("studio")]}
+
+    def deny_by_list(self):
+        """This changes the answer, so it follows the last look."""
+        it, name = self.it, self.site["name"]
+        it.cli("deny", "add", "-", stdin=f"version: 1\n---\n/ipns/{name}\n")
+        self.await_denial()
+        it.test.assertIn(name, it.cli("deny", "ls").stdout)
+        it.test.assertIn("pass only the key", it.cli("deny", "add", f"/ipns/{name}/page.html", code=None).stderr)
 
 
 class RemovedSite(WithSite, Probe):
@@ -204,5 +217,4 @@ class Attention(Probe):
     def look(self):
         reply = self.it.get("/v1/attention")
         codes = {item["code"] for item in reply["items"] if item["severity"] != "info"}
-        codes.discard("invoices_failing")  # a process reports that only after its own hourly run
-        return {"items": tuple(sorted(codes))}
+        return {"items": tuple(sorted(codes - DELAYED_ITEMS))}
