@@ -152,6 +152,9 @@ static inline const char *keeper_deletion_hold(const struct keeper *k)
 /* Finds the folder, and looks at the marker and the mark.  A failure of the place is reported, and is none of this call. */
 bool keeper_probe(struct keeper *k, struct err *err) MUST_CHECK;
 
+/* ERR_CANCELED if a move has given the store another folder, which the next probe will find. */
+bool keeper_check_folder(struct keeper *k, struct err *err) MUST_CHECK;
+
 /* ---- writer.c ---- */
 
 /* Reads the mark, and writes it if that is due.  Another installation's mark is no failure. */

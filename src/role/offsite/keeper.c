@@ -183,7 +183,7 @@ static void run_job(struct keeper *k, struct work *job, unsigned flags)
 
 	if (ok) {
 		cid_text(&cid, 0, text);
-		ok = keeper_visit(k, &cid, flags, &why);
+		ok = keeper_check_folder(k, &why) && keeper_visit(k, &cid, flags, &why);
 	}
 	(void)jobs_report(store_jobs(k->options.docs.store),
 			  (struct job_run){ .job = JOB_OFFSITE,

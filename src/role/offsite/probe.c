@@ -135,3 +135,17 @@ bool keeper_probe(struct keeper *k, struct err *err)
 	k->options.wake(k->options.ctx);
 	return true;
 }
+
+/* A running scan may meet the first pins of a move before the order for that probe is read. */
+bool keeper_check_folder(struct keeper *k, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = NULL;
+	struct offsite_folder folder;
+
+	if (k->folder == k->inherited_folder)
+		return true;
+	mem = arena_new();
+	if (!offsite_folder_read(&k->options.docs, mem, &folder, err))
+		return false;
+	return !folder.is_inherited || err_set(err, ERR_CANCELED, "a move brings another folder");
+}
