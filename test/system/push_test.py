@@ -97,6 +97,7 @@ def out_of_order(node, begin, end):
 
 class Faults(ThreeNodes):
     def test_the_first_node_is_killed(self):
+        until(lambda: all("free_bytes" in peer for peer in self.p.peers()), "each node is measured")
         roomiest = max(self.p.peers(), key=lambda peer: peer["free_bytes"])["id"]
         node = next(node for node in self.nodes if node.id == roomiest)
         self.outlast(node, out_of_order(node, "kill", "boot"), MIB)
