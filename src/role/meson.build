@@ -40,7 +40,9 @@ role = declare_dependency(
     'worker/inventory.c',
     'worker/known_sizes.c',
     'worker/limits.c',
+    'worker/machine.c',
     'worker/measure.c',
+    'worker/moves.c',
     'worker/origins.c',
     'worker/owner_bounds.c',
     'worker/partial.c',
@@ -49,7 +51,6 @@ role = declare_dependency(
     'worker/pin_sample.c',
     'worker/protect.c',
     'worker/queue.c',
-    'worker/narrow.c',
     'worker/read_queue.c',
     'worker/repair.c',
     'worker/scrub.c',
@@ -64,7 +65,6 @@ role = declare_dependency(
     'worker/uploaded.c',
     'worker/verify.c',
     'worker/watch.c',
-    'worker/widen.c',
     'worker/worker.c',
     include_directories: inc, dependencies: role_needs),
   include_directories: inc, dependencies: role_needs)
@@ -80,6 +80,8 @@ foreach t : ['worker/fetch_room', 'worker/hash_trust', 'worker/pin_name', 'worke
   test('role/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [role, cmocka]), suite: 'unit')
 endforeach
+test('role/worker/machine', executable('worker_machine_test', 'worker/machine_test.c', dependencies: [role, cmocka]),
+  env: {'ARCHITECTURE': meson.project_source_root() / 'docs/development/architecture.md'}, suite: 'unit')
 # The C library looks names up on threads of its own, which ThreadSanitizer does not know.
 test('role/worker/resolve', executable('worker_resolve_test', 'worker/resolve_test.c',
   dependencies: [role, cmocka]), suite: ['unit', 'no-tsan'])

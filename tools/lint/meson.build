@@ -13,6 +13,7 @@ test('lint/untiered', find_program('untiered.py'), args: [root, meson.project_bu
 test('lint/untiered_itself', find_program('untiered_test.py'), env: tiers_env, suite: 'style', timeout: 120)
 test('lint/copy_state', find_program('copy_state.py'), args: root, suite: 'style', env: lint_env)
 test('lint/copy_state_itself', find_program('copy_state_test.py'), suite: 'style', env: lint_env)
+test('lint/task_state', find_program('task_state.py'), args: root, suite: 'style', timeout: 120, env: lint_env)
 test('docs', find_program('docs.py'), args: root, suite: 'style')
 test('diagrams', find_program('../diagrams.py'), args: '--check', suite: 'style')
 if get_option('b_sanitize') == 'none' and not get_option('b_coverage')

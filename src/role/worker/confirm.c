@@ -78,7 +78,7 @@ bool confirm_begin(struct node *node, struct task *task, const struct witness *w
 	LIST_INSERT_HEAD(&node->confirming, c, link);
 	node->n_confirming++;
 	task->confirmation = c;
-	task->step = TASK_CONFIRMING;
+	task_tell(node, task, (struct task_event){ .kind = EVENT_CONFIRMING });
 	return true;
 }
 
@@ -151,9 +151,11 @@ static void park(struct node *node, struct confirmation *c)
 	c->parked = true;
 	task->confirmation = NULL;
 	if (is_answered(c))
-		node_queue(node, task);
+		task_tell(node, task, (struct task_event){ .kind = EVENT_REQUEUE });
 	else
-		node_retry_at(node, task, node_mono_us(node) + ASK_AGAIN_US);
+		task_tell(node, task,
+			  (struct task_event){ .kind = EVENT_RETRY_AT,
+					       .at_us = node_mono_us(node) + ASK_AGAIN_US });
 	task->confirmation = c;
 }
 
@@ -176,7 +178,7 @@ static void take_reply(struct node *node, const struct bus_msg *msg)
 	struct confirmation *c = task ? task->confirmation : NULL;
 
 	if (task && msg->confirm.token == CONFIRM_UNASKED && msg->confirm.check == CONFIRM_PIN)
-		node_see_delivery(node, task, false);
+		task_tell(node, task, (struct task_event){ .kind = EVENT_IMPORTED });
 	if (sources_take_reply(node, msg) || !c || c->token != msg->confirm.token)
 		return;
 	if (msg->confirm.kind == CONFIRM_PRESENT)
@@ -194,13 +196,10 @@ static bool resume(struct node *node, struct confirmation *c, struct err *err)
 
 	stop_waiting(c);
 	if (node->state != NODE_UP || node->troubled || node->gc.phase == GC_RUNNING) {
-		node_queue(node, task);
+		task_tell(node, task, (struct task_event){ .kind = EVENT_REQUEUE });
 		return true;
 	}
-	if (node_begin(node, task, err))
-		return true;
-	node_put_back(node, task);
-	return false;
+	return task_send(node, task, (struct task_event){ .kind = EVENT_TURN }, err);
 }
 
 bool confirm_doubt_sources(struct node *node, const struct task *task, struct err *err)
@@ -256,7 +255,8 @@ static bool cannot_vouch(const struct node *node, const struct cid *cid)
 {
 	const struct task *task = journal_find(&node->journal, cid_slice(cid));
 
-	return task && (!task->copy.desired || task->step == TASK_REMOVING || task->damaged);
+	return task &&
+	       (!task->copy.desired || task->step == TASK_REMOVING || task_is_damaged(task));
 }
 
 bool confirm_after_read(struct node *node, const struct cid *cid, const struct bus_confirm *request,

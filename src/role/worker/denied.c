@@ -52,18 +52,13 @@ bool node_judge(struct node *node, struct task *t, struct err *err)
 	bool was = t->copy.failure == FAILURE_DENIED && copy_state(&t->copy) == COPY_ERROR;
 	const char *why;
 
-	if (!t->copy.desired || t->to_judge || (t->op && t->step != TASK_FETCHING))
+	if (!t->copy.desired || t->attempt.to_judge || (t->op && t->step != TASK_FETCHING))
 		return true;
 	if (!node_is_denied(node, t, &why, err))
 		return false;
 	if ((why != NULL) == (was && !t->op))
 		return true;
-	/* What is there already stays: that is looked at first, when it is what waits. */
-	t->to_judge = true;
-	if (t->op)
-		kubo_cancel(node->worker->options.kubo, t->op);
-	else
-		node_queue(node, t);
+	task_tell(node, t, (struct task_event){ .kind = EVENT_JUDGE });
 	return true;
 }
 

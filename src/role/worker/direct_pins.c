@@ -61,7 +61,7 @@ bool direct_pins_exclude(const struct node *node, const struct task *task)
 	const struct direct_pins *pins = &node->direct_pins;
 	const uint32_t hash = slice_hash(cid_slice(&task->cid));
 
-	if (!pins->complete || task->listings_before >= pins->started ||
+	if (!pins->complete || task->pin.listings_before >= pins->started ||
 	    node_mono_us(node) - pins->began_at > DIRECT_PINS_VALID_US)
 		return false;
 	for (unsigned i = 0; i < pins->n; i++)

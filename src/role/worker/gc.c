@@ -69,8 +69,10 @@ static bool due(const struct node *node)
 
 static bool has_unprotected_fetch(const struct node *node)
 {
+	const struct task_view view = node_view(node);
+
 	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
-		if (partial_is_growing(t) && !protect_is_possible(node, t))
+		if (partial_is_growing(t) && !partial_may_be_protected(t, &view))
 			return !node->gc.force;
 	return false;
 }
@@ -105,7 +107,7 @@ static bool postpone(struct node *node, struct err *err)
 	node->gc.is_postponed = true;
 	protect_reset(node);
 	for (struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
-		if (!partial_report_unprotected(node, t, err))
+		if (!task_send(node, t, (struct task_event){ .kind = EVENT_UNPROTECTED }, err))
 			return false;
 	return true;
 }
@@ -121,21 +123,14 @@ static void compare_first(struct node *node)
 	node->compare_at = 0;
 }
 
-void gc_count(struct node *node, struct task *t)
-{
-	node->counts.untried -= t->untried;
-	t->untried = !t->has_pin && copy_awaits_repin(&t->copy);
-	node->counts.untried += t->untried;
-}
-
 static void recount(void *ctx, struct task *t)
 {
 	struct task_counts *counts = ctx;
 
-	counts->rescue += t->rescue;
-	counts->untried += t->untried;
-	counts->missing += t->missing;
-	counts->damaged += t->damaged;
+	counts->rescue += t->pin.rescue;
+	counts->untried += t->pin.untried;
+	counts->missing += t->pin.missing;
+	counts->damaged += task_is_damaged(t);
 }
 
 /* With a count that is too low, a collection would delete the blocks of a lost pin. */

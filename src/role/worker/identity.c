@@ -27,7 +27,7 @@ void node_deinit(struct node *node)
 	turn_deinit(&node->turn);
 	turn_deinit(&node->removals);
 	journal_deinit(&node->journal);
-	journal_deinit(&node->unmeasured);
+	map_free(&node->unmeasured);
 	inventory_free(node->inventory);
 	free_addresses(node);
 	space_clear_leftovers(node);

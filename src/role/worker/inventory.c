@@ -295,7 +295,7 @@ static bool is_pinned_anew(const struct copy *copy)
 
 static bool awaits_another_fetch(const struct task *t)
 {
-	return t->copy.desired && t->turn.place == TURN_RETRY && !t->owed;
+	return t->copy.desired && t->turn.place == TURN_RETRY && !t->pin.owed;
 }
 
 /* A pin under our name that no row told of: is it known, and to stay?  One that ended late, after its
@@ -518,7 +518,6 @@ static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode,
 {
 	CLEANUP(arena_free) struct arena *mem = NULL;
 	struct bus_msg msg;
-	struct task *task;
 	bool found;
 
 	if (journal_find(&node->journal, cid))
@@ -530,11 +529,9 @@ static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode,
 	if (!found || !msg.copy.desired || copy_state(&msg.copy) != COPY_PINNED ||
 	    msg.copy.mode < mode)
 		return true;
-	node_assign(node, &msg);
-	task = journal_find(&node->journal, cid);
-	task->rescue = true;
-	node->counts.rescue++;
-	node_set_missing(node, task, !task->damaged && msg.copy.observed_at <= listed_at);
+	task_tell(node, node_assign(node, &msg),
+		  (struct task_event){ .kind = EVENT_NOT_LISTED,
+				       .yes = msg.copy.observed_at <= listed_at });
 	return true;
 }
 

@@ -3,7 +3,6 @@
 #include <assert.h>
 
 #include "base/log.h"
-#include "base/size_text.h"
 #include "role/worker/fetch_room.h"
 #include "role/worker/node.h"
 
@@ -68,24 +67,22 @@ int64_t limits_next_start(const struct node *node)
 		return 0;
 	now = node_mono_us(node);
 	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running)) {
-		n_unreported += t->holds_slot && t->step == TASK_PROBING;
-		if (!is_online_fetch(t) || t->started_at + REPORT_US <= now)
+		n_unreported += t->call.holds_slot && t->step == TASK_PROBING;
+		if (!is_online_fetch(t) || t->call.started_at + REPORT_US <= now)
 			continue;
 		n_unreported++;
-		if (t->started_at + REPORT_US < first_report)
-			first_report = t->started_at + REPORT_US;
+		if (t->call.started_at + REPORT_US < first_report)
+			first_report = t->call.started_at + REPORT_US;
 	}
 	return room_takes_another(room, n_unreported) ? 0 : first_report;
 }
 
-void limits_advance(struct node *node, struct task *t, struct kubo_progress progress)
+void limits_advance(struct node *node, const struct task *t, struct kubo_progress progress)
 {
 	const struct kubo_progress before = t->fetch.seen;
 
 	if (progress.nodes <= before.nodes && progress.bytes <= before.bytes)
 		return;
-	t->fetch.seen = progress;
-	t->fetch.seen_at = node_mono_us(node);
 	if (!is_online_fetch(t))
 		return;
 	node->limits.walked += progress.bytes > 0
@@ -119,7 +116,7 @@ void limits_measured(struct node *node)
 		limits->full_at = 0;
 	for (struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
 		if (is_online_fetch(t))
-			partial_measured(node, t);
+			task_tell(node, t, (struct task_event){ .kind = EVENT_MEASURED });
 }
 
 /* ---- the quota ---- */
@@ -145,28 +142,21 @@ bool limits_ask(struct node *node, const struct cid *cid, uint64_t needed, struc
 	return true;
 }
 
-static bool ask_allowance(struct node *node, struct task *t, uint64_t needed)
-{
-	struct allowance allowance;
-
-	if (!limits_ask(node, &t->cid, needed, &allowance))
-		return false;
-	t->fetch.allowance = allowance.bytes;
-	t->fetch.allowance_at = node_mono_us(node);
-	return true;
-}
-
 static bool quota_stops(struct node *node, struct task *t)
 {
 	const uint64_t walked = partial_walked(t);
+	struct allowance allowance;
 
 	if (walked <= ALLOWANCE_MARGIN_MIN || walked <= t->partial.facts.bytes ||
 	    !partial_wants_dag(t))
 		return false;
-	if (walked <= t->fetch.allowance &&
-	    node_mono_us(node) - t->fetch.allowance_at < ALLOWANCE_US)
+	if (walked <= t->call.allowance && node_mono_us(node) - t->call.allowance_at < ALLOWANCE_US)
 		return false;
-	return ask_allowance(node, t, walked) && walked > t->fetch.allowance;
+	if (!limits_ask(node, &t->cid, walked, &allowance))
+		return false;
+	task_tell(node, t,
+		  (struct task_event){ .kind = EVENT_ALLOWANCE, .bytes = allowance.bytes });
+	return walked > allowance.bytes;
 }
 
 /* Each fetch has the whole allowance, so a list of oversized pins would fill the node all the same (rule R15). */
@@ -174,7 +164,7 @@ static bool overruns_refuse(struct node *node, const struct task *t)
 {
 	struct allowance allowance;
 
-	if (!overruns_exclude(&node->limits.overruns, t->owner, node->capacity_bytes))
+	if (!overruns_exclude(&node->limits.overruns, t->order.owner, node->capacity_bytes))
 		return false;
 	if (!limits_ask(node, &t->cid, ALLOWANCE_UNLIMITED, &allowance))
 		return false;
@@ -183,9 +173,10 @@ static bool overruns_refuse(struct node *node, const struct task *t)
 }
 
 /* Without an answer, a task stays as it was, unless a new order may stand for another owner. */
-static bool quota_refuses(struct node *node, struct task *t)
+static bool quota_refuses(struct node *node, const struct task *t)
 {
 	const struct copy_partial facts = t->partial.facts;
+	struct allowance allowance;
 
 	if (!partial_wants_dag(t) || cid_codec(&t->cid) == CODEC_RAW)
 		return false;
@@ -197,80 +188,45 @@ static bool quota_refuses(struct node *node, struct task *t)
 	if (t->copy.failure == FAILURE_STALLED && facts.bytes == facts.min_size &&
 	    !t->fetch.is_stopped)
 		return false;
-	if (!ask_allowance(node, t, facts.min_size))
+	if (!limits_ask(node, &t->cid, facts.min_size, &allowance))
 		return facts.limit == FETCH_LIMIT_QUOTA && t->copy.state_gen == t->copy.gen;
-	return facts.min_size > t->fetch.allowance;
+	return facts.min_size > allowance.bytes;
 }
 
 /* ---- an attempt ---- */
 
-void limits_begin(struct node *node, struct task *t)
+enum fetch_limit limits_admit(struct node *node, const struct task *t)
 {
 	const struct room_fetch fetch = room_fetch_of(t);
-	enum fetch_limit limit = FETCH_LIMIT_NONE;
 
 	assert(!t->op);
 	if (quota_refuses(node, t))
-		limit = FETCH_LIMIT_QUOTA;
-	else if (!room_admits(room_of(node), &fetch))
-		limit = FETCH_LIMIT_ROOM;
-	t->fetch = (struct task_fetch){ .limit = limit, .walked_before = node->limits.walked };
-	if (limit != FETCH_LIMIT_NONE || t->partial.facts.limit == FETCH_LIMIT_NONE ||
-	    t->root.fetching)
+		return FETCH_LIMIT_QUOTA;
+	return room_admits(room_of(node), &fetch) ? FETCH_LIMIT_NONE : FETCH_LIMIT_ROOM;
+}
+
+void limits_count_overrun(struct node *node, const struct task *t)
+{
+	struct task_view view;
+
+	if (t->partial.facts.limit != FETCH_LIMIT_QUOTA)
 		return;
-	t->partial.facts.limit = FETCH_LIMIT_NONE;
-	task_clear_failure(t);
+	view = node_view(node);
+	if (partial_facts(t, &view).state == PARTIAL_OVERSIZED)
+		overruns_add(&node->limits.overruns, t->order.owner, t->partial.facts.bytes);
 }
 
-static const char *failure_text(const struct task *t, struct arena *mem)
+static void count_overrun(void *node, struct task *t)
 {
-	const uint64_t size = t->partial.facts.min_size;
-
-	if (size == 0 && t->fetch.limit == FETCH_LIMIT_QUOTA)
-		return "not fetched: the owner's other pins that exceed its quota already take a "
-		       "tenth of the node";
-	if (size == 0 || !partial_wants_dag(t))
-		return "not fetched: the node has reached its Datastore.StorageMax";
-	return arena_printf(mem, "fetch stopped: the content has at least %s, %s",
-			    size_text((double)size, mem),
-			    t->fetch.limit == FETCH_LIMIT_QUOTA
-				    ? "which exceeds the storage quota"
-				    : "and the node has no room for it");
-}
-
-static void count_overrun(void *ctx, struct task *t)
-{
-	struct node *node = ctx;
-
-	if (t->partial.facts.limit == FETCH_LIMIT_QUOTA &&
-	    partial_facts(node, t).state == PARTIAL_OVERSIZED)
-		overruns_add(&node->limits.overruns, t->owner, t->partial.facts.bytes);
-}
-
-/* Servers of earlier releases know only the kind of failure.  They move the copy for lack of space, and leave
- * invalid content where it is. */
-bool limits_fail(struct node *node, struct task *t, struct err *err)
-{
-	const enum fetch_limit limit = t->fetch.limit;
-
-	assert(limit != FETCH_LIMIT_NONE);
-	if (t->partial.facts.state == PARTIAL_UNKNOWN)
-		t->partial.facts.state = PARTIAL_NONE;
-	if (t->partial.facts.limit != limit) {
-		t->partial.facts.limit = (uint8_t)limit;
-		count_overrun(node, t);
-	}
-	node->limits.may_have_limited = true;
-	return node_fail(node, t, limit == FETCH_LIMIT_QUOTA ? FAILURE_INVALID : FAILURE_NO_SPACE,
-			 failure_text(t, node->worker->mem), err);
+	limits_count_overrun(node, t);
 }
 
 /* A heartbeat may see blocks that no report has counted yet.  A fetch that was stopped then would seem to fit. */
 static bool has_reported_excess(const struct node *node, const struct task *t)
 {
-	const uint64_t walked = node->limits.walked - t->fetch.walked_before;
+	const uint64_t walked = node->limits.walked - t->call.walked_before;
 
-	return t->used_before + walked >= node->capacity_bytes ||
+	return t->call.used_before + walked >= node->capacity_bytes ||
 	       t->fetch.seen_at > node->limits.over_since;
 }
 
@@ -286,10 +242,9 @@ static void stop_fetches(struct node *node)
 		if (t->fetch.seen.nodes == 0 || t->fetch.seen_at + 2 * REPORT_US < node->used_at)
 			continue; /* it adds nothing */
 		if ((room_stops(room, &fetch) && has_reported_excess(node, t)) ||
-		    quota_stops(node, t)) {
-			t->fetch.is_stopped = true;
-			kubo_cancel(node->worker->options.kubo, t->op);
-		}
+		    quota_stops(node, t))
+			task_tell(node, t,
+				  (struct task_event){ .kind = EVENT_CANCEL, .is_stopped = true });
 	}
 }
 
@@ -305,13 +260,13 @@ struct resume_check {
 
 static bool quota_resumes(struct resume_check *check, struct task *t)
 {
-	if (t->partial.resume_round == check->node->limits.resume_round)
+	if (t->resume_round == check->node->limits.resume_round)
 		return false;
 	if (check->n_asked == ASKS_MAX || check->n_refused == REFUSALS_MAX) {
 		check->is_round_open = true;
 		return false;
 	}
-	t->partial.resume_round = check->node->limits.resume_round;
+	t->resume_round = check->node->limits.resume_round;
 	check->n_asked++;
 	if (!quota_refuses(check->node, t))
 		return true;
@@ -335,8 +290,7 @@ static void check_limited(void *ctx, struct task *t)
 		return;
 	check->n_resumed++;
 	check->room.reserved += room_lacked(&fetch);
-	t->copy.next_at = 0;
-	node_queue(check->node, t);
+	task_tell(check->node, t, (struct task_event){ .kind = EVENT_RESUME });
 }
 
 static void resume_fetches(struct node *node)

@@ -37,14 +37,14 @@ int64_t limits_next_start(const struct node *node);
 /* As cluster_allowance().  False: there is no answer now. */
 bool limits_ask(struct node *node, const struct cid *cid, uint64_t needed, struct allowance *out);
 
-/* Prepares the task's next fetch, and sets task->fetch.limit. */
-void limits_begin(struct node *node, struct task *task);
+/* The limit that allows the task's next fetch only the blocks that the node has. */
+enum fetch_limit limits_admit(struct node *node, const struct task *task);
 
-/* The task's fetch has come so far. */
-void limits_advance(struct node *node, struct task *task, struct kubo_progress progress);
+/* The task's fetch has come so far.  Call it before the task learns that. */
+void limits_advance(struct node *node, const struct task *task, struct kubo_progress progress);
 
-/* Fails the attempt because of task->fetch.limit. */
-bool limits_fail(struct node *node, struct task *task, struct err *err) MUST_CHECK;
+/* Counts what the task has brought against its owner, if its quota has stopped it. */
+void limits_count_overrun(struct node *node, const struct task *task);
 
 /* The node's used bytes were measured. */
 void limits_measured(struct node *node);

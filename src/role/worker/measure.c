@@ -9,15 +9,37 @@
 #include "base/log.h"
 #include "role/worker/node.h"
 
-static void remove_entry(struct node *node, struct task *entry)
+struct measurement {
+	LIST_ENTRY(measurement) link;
+	struct cid cid;
+	struct copy copy; /* as it was reported */
+	uint64_t op;
+	uint8_t error[TASK_ERROR_MAX]; /* the result of a check */
+};
+
+static struct measurement *find(const struct node *node, struct slice cid)
 {
-	LIST_REMOVE(entry, running);
-	journal_remove(&node->unmeasured, entry);
+	return map_get(&node->unmeasured,
+		       salted_cid(node->scrub.queue.salt, cid, &(struct salted_cid){ 0 }));
+}
+
+static void set_error(struct measurement *entry, struct slice text)
+{
+	entry->copy.error =
+		SLICE_OF(entry->error, text.len < TASK_ERROR_MAX ? text.len : TASK_ERROR_MAX);
+	if (text.len > 0)
+		memcpy(entry->error, text.ptr, entry->copy.error.len);
+}
+
+static void remove_entry(struct node *node, struct measurement *entry)
+{
+	LIST_REMOVE(entry, link);
+	map_remove(&node->unmeasured, entry);
 }
 
 void measure_drop(struct node *node, struct slice cid)
 {
-	struct task *entry = journal_find(&node->unmeasured, cid);
+	struct measurement *entry = find(node, cid);
 
 	if (!entry)
 		return;
@@ -26,14 +48,10 @@ void measure_drop(struct node *node, struct slice cid)
 	remove_entry(node, entry);
 }
 
-static void remove_each(void *node, struct task *entry)
-{
-	remove_entry(node, entry);
-}
-
 void measure_drop_all(struct node *node)
 {
-	journal_each(&node->unmeasured, remove_each, node);
+	while (node->unmeasured.n > 0)
+		remove_entry(node, map_first(&node->unmeasured));
 	node->n_measuring = 0;
 }
 
@@ -44,34 +62,36 @@ static bool is_full(const struct node *node)
 
 void measure_add(struct node *node, const struct cid *cid, const struct copy *pinned)
 {
-	struct task *entry;
+	struct measurement *entry;
 
 	measure_drop(node, cid_slice(cid));
 	if (is_full(node)) {
 		node->measure_overflowed = true;
 		return;
 	}
-	entry = journal_add(&node->unmeasured, cid);
-	entry->copy = *pinned;
-	entry->copy.error = (struct slice){ 0 };
-	task_set_error(entry, pinned->error); /* the result of a check */
-	LIST_INSERT_HEAD(&node->measure_waiting, entry, running);
+	entry = map_ensure(&node->unmeasured,
+			   salted_cid(node->scrub.queue.salt, cid_slice(cid),
+				      &(struct salted_cid){ 0 }),
+			   sizeof(*entry));
+	*entry = (struct measurement){ .cid = *cid, .copy = *pinned };
+	set_error(entry, pinned->error);
+	LIST_INSERT_HEAD(&node->measure_waiting, entry, link);
 }
 
 void measure_follow(struct node *node, struct slice cid, const struct copy *reported)
 {
-	struct task *entry = journal_find(&node->unmeasured, cid);
+	struct measurement *entry = find(node, cid);
 
 	if (!entry || entry->copy.gen != reported->gen)
 		return;
 	copy_restamp(&entry->copy, reported->stamp);
 	entry->copy.observed_at = reported->observed_at;
-	task_set_error(entry, reported->error);
+	set_error(entry, reported->error);
 }
 
 void measure_survivor(struct node *node, const struct cid *cid, const struct copy *reported)
 {
-	if (journal_find(&node->unmeasured, cid_slice(cid)))
+	if (find(node, cid_slice(cid)))
 		measure_follow(node, cid_slice(cid), reported);
 	else if (copy_measured_size(reported) == 0 && !copy_is_damaged(reported))
 		measure_add(node, cid, reported);
@@ -87,7 +107,7 @@ void measure_stray(struct node *node, const struct cid *cid, const struct copy *
 
 void measure_assign(struct node *node, struct slice cid, const struct copy *assigned)
 {
-	const struct task *entry = journal_find(&node->unmeasured, cid);
+	const struct measurement *entry = find(node, cid);
 
 	if (entry && (assigned->desired || assigned->gen != entry->copy.gen))
 		measure_drop(node, cid);
@@ -99,7 +119,7 @@ bool measure_add_stored(struct node *node, struct slice cid, struct arena *mem, 
 	struct cid decoded;
 	bool found;
 
-	if (journal_find(&node->journal, cid) || journal_find(&node->unmeasured, cid))
+	if (journal_find(&node->journal, cid) || find(node, cid))
 		return true;
 	if (is_full(node)) {
 		node->measure_overflowed = true;
@@ -114,7 +134,7 @@ bool measure_add_stored(struct node *node, struct slice cid, struct arena *mem, 
 	return true;
 }
 
-static bool start(struct node *node, struct task *entry, struct err *err)
+static bool start(struct node *node, struct measurement *entry, struct err *err)
 {
 	char text[CID_TEXT_MAX];
 	struct kubo_op op = { .kind = copy_read_mode(&entry->copy) == PIN_DIRECT ? KUBO_BLOCK_STAT
@@ -126,8 +146,8 @@ static bool start(struct node *node, struct task *entry, struct err *err)
 		remove_entry(node, entry);
 		return false;
 	}
-	LIST_REMOVE(entry, running);
-	LIST_INSERT_HEAD(&node->measure_running, entry, running);
+	LIST_REMOVE(entry, link);
+	LIST_INSERT_HEAD(&node->measure_running, entry, link);
 	node->n_measuring++;
 	return true;
 }
@@ -148,7 +168,7 @@ bool measure_step(struct node *node, struct err *err)
 	return true;
 }
 
-static bool report(struct node *node, struct task *entry, uint64_t size, struct err *err)
+static bool report(struct node *node, struct measurement *entry, uint64_t size, struct err *err)
 {
 	struct copy *copy = &entry->copy;
 
@@ -168,13 +188,13 @@ static bool report(struct node *node, struct task *entry, uint64_t size, struct 
 
 bool measure_done(struct node *node, const struct kubo_done *done, struct err *err)
 {
-	struct task *entry = LIST_FIRST(&node->measure_running);
+	struct measurement *entry = LIST_FIRST(&node->measure_running);
 	char text[CID_TEXT_MAX];
 	bool ok = true;
 
 	node->n_measuring--;
 	while (entry && entry->op != done->id)
-		entry = LIST_NEXT(entry, running);
+		entry = LIST_NEXT(entry, link);
 	if (!entry) /* dropped while the call ran */
 		return true;
 	if (done->outcome == KUBO_OK) {

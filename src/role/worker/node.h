@@ -2,11 +2,11 @@
  * node.h -- one Kubo node of a worker: its state, its tasks, and the calls that run.
  *
  * Internal to role/worker/: worker.c drives nodes, identity.c knows who they are and whether they
- * are there, queue.c takes assignments and gives turns, carry.c carries tasks out, origins.c dials,
- * denied.c refuses some, watch.c looks after running fetches, gc.c collects, inventory.c compares,
- * verify.c runs and reports an ordered comparison, measure.c measures sizes, scrub.c checks blocks,
- * repair.c repairs them, narrow.c makes copies direct and widen.c recursive, space.c notices a full disk, sources.c
- * looks for blocks on other nodes, and confirm.c confirms other copies before a removal.
+ * are there, queue.c takes assignments and gives turns, machine.c decides each step of a task and carry.c carries it
+ * out, origins.c dials, denied.c refuses some, watch.c looks after running fetches, gc.c collects, inventory.c compares,
+ * verify.c runs and reports an ordered comparison, measure.c measures sizes, scrub.c checks blocks, repair.c deletes
+ * corrupt ones, space.c notices a full disk, sources.c looks for blocks on other nodes, and confirm.c confirms other
+ * copies before a removal.
  * All of it runs in the worker's thread.
  */
 #pragma once
@@ -76,7 +76,6 @@ struct node {
 	char peer_id[128];
 	struct slice_list addresses; /* heap */
 	char agent[96];
-	size_t n_sizes_seen; /* of the worker's n_known_sizes */
 	char down_reason[KUBO_TEXT_MAX + 1];
 	uint32_t replaces; /* as in struct worker_node */
 	struct contest contest;
@@ -147,8 +146,8 @@ struct node {
 	uint64_t logged_lost, logged_repaired; /* the counters at the last log summary */
 
 	/* measurement of sizes */
-	struct journal unmeasured; /* each entry is in one of the two lists */
-	struct task_list measure_waiting, measure_running;
+	struct map unmeasured; /* each entry is in one of the two lists */
+	LIST_HEAD(, measurement) measure_waiting, measure_running;
 	unsigned n_measuring;    /* running calls, including those of dropped entries */
 	bool measure_overflowed; /* a copy did not fit into the queue */
 	bool measure_progressed; /* a size was reported since the last early refill */
@@ -207,14 +206,9 @@ struct known_size {
 	int64_t walk_counts_until; /* mono; 0: its pin/add has not read the blocks */
 };
 
-/* Sets *bytes if worker_note_size() was recently called for this CID. */
-bool known_size_find(struct worker *w, const struct cid *cid, uint64_t *bytes);
-
-/* True, once, if the pin/add of an upload has just read all blocks of this CID on the node. */
-bool known_walk_take(struct node *node, const struct cid *cid);
-
-/* Restarts the node's fetches, running or waiting, of content that has just been uploaded to it. */
-void known_sizes_step(struct node *node);
+/* Sets *bytes if worker_note_size() was recently called for this CID.  Sets *was_walked, once, if the pin/add of an upload
+ * has just read all its blocks on the node. */
+void known_size_take(struct node *node, const struct cid *cid, uint64_t *bytes, bool *was_walked);
 
 /* uploaded.c: whether an upload is pinning this CID, or has just done so. */
 bool uploaded_has(struct node *node, const struct cid *cid);
@@ -239,7 +233,7 @@ struct worker {
 	unsigned n_driven; /* those that were not dropped: they share the room on the bus */
 	struct resolver *resolver;
 	struct jobs *jobs;
-	int64_t refresh_paused_until; /* mono; see sync_refresh_requests() */
+	int64_t refresh_paused_until; /* mono; see sync_read_requests() */
 	struct owner_bounds *bounds;
 	struct past_removals removed;
 	uint64_t deny_changes;     /* of the deny list, as last seen; 0: it is empty;
@@ -291,12 +285,6 @@ bool node_call_for_contest(struct node *node, struct node *newcomer, unsigned in
 /* Asks the node to connect to an address; how that goes is nobody's concern.  ERR_EXHAUSTED:
  * too many are being dialled, and this one is not. */
 bool node_dial(struct node *node, const char *addr, struct err *err) MUST_CHECK;
-
-/* The node is gone or going: nothing was learned of the CID. */
-static inline bool node_trouble(enum kubo_outcome outcome)
-{
-	return outcome == KUBO_UNREACHABLE || outcome == KUBO_RESTARTING;
-}
 
 /* A collection keeps fetches from beginning. */
 static inline bool node_gc_holds(const struct node *node)
@@ -361,12 +349,12 @@ bool contest_take(struct node *newcomer, const struct node *asked, unsigned inde
 
 /* ---- queue.c: tasks that wait --------------------------------------------------- */
 
-/* Takes an assignment: makes or changes the task. */
-void node_assign(struct node *node, const struct bus_msg *msg);
-/* Puts a task where it waits: for its turn, its next try, or a grace. */
-void node_queue(struct node *node, struct task *task);
-/* Has it wait until then (mono), whatever it would wait for otherwise. */
-void node_retry_at(struct node *node, struct task *task, int64_t due_us);
+/* Takes an assignment: makes or changes the task, and returns it.  NULL: the CID is malformed. */
+struct task *node_assign(struct node *node, const struct bus_msg *msg);
+/* The same for one that has waited in the store since then (mono). */
+struct task *node_assign_since(struct node *node, const struct bus_msg *msg, int64_t since_us);
+/* Makes a task wait for a turn after that time (mono), or with 0 as fresh work. */
+void node_place(struct node *node, struct task *task, int64_t due_us);
 /* Takes a task's turn away; it may have none. */
 void node_leave_turn(struct task *task);
 /* Frees the task. */
@@ -386,9 +374,6 @@ int64_t node_begin_due(const struct node *node);
 /* Gives turns while there is room. */
 bool node_carry(struct node *node, struct err *err) MUST_CHECK;
 
-/* Blocks of the task's CID have been imported, or it `is_pinned` by now.  A waiting fetch starts again. */
-void node_see_delivery(struct node *node, struct task *task, bool is_pinned);
-
 /* ---- origins.c ------------------------------------------------------------------- */
 
 /* Asks the node to connect to the addresses that came with the task's requests. */
@@ -398,10 +383,17 @@ void worker_dial_found(void *ctx, unsigned index, const struct multiaddr *addr);
 
 /* ---- carry.c and unpin.c: tasks whose turn it is ---------------------------------- */
 
-/* The first call of a task. */
-bool node_begin(struct node *node, struct task *task, struct err *err) MUST_CHECK;
-/* What could not be told or begun waits for another try. */
-void node_put_back(struct node *node, struct task *task);
+/* What the state machine sees of the node. */
+struct task_view node_view(const struct node *node);
+/* Adds the task to the node's counters, or with a `sign` of -1 subtracts it. */
+void node_count_task(struct node *node, const struct task *task, int sign);
+/* Sends an event, and carries out what follows.  A task that ends is freed, and one whose action fails waits for another try. */
+bool task_send(struct node *node, struct task *task, struct task_event event,
+	       struct err *err) MUST_CHECK;
+/* The same for an event that ends no task, and leads to no call. */
+void task_tell(struct node *node, struct task *task, struct task_event event);
+/* Queues a task whose step has failed with `err`.  Returns true if the error concerns only its CID. */
+bool task_defer(struct node *node, struct task *task, struct err *err) MUST_CHECK;
 /* A call of a task ended. */
 bool node_done(struct node *node, struct task *task, const struct kubo_done *done,
 	       struct err *err) MUST_CHECK;
@@ -411,23 +403,8 @@ bool node_look_last(struct node *node, struct err *err) MUST_CHECK;
 /* Reports an observed half without a task. */
 bool node_report_copy(struct node *node, struct slice cid, const struct copy *observed,
 		      struct err *err) MUST_CHECK;
-/* Reports the task's observed half with this state. */
-bool node_report(struct node *node, struct task *task, enum copy_state state,
-		 struct err *err) MUST_CHECK;
-
-/* Starts a call of the task, on its CID unless `op` names another. */
-bool node_start(struct node *node, struct task *task, enum task_step step, struct kubo_op op,
-		struct err *err) MUST_CHECK;
-/* Makes the task's copy one that has never failed; the caller reports it. */
-void task_clear_failure(struct task *task);
-/* Reports a failed attempt, and queues the next. */
-bool node_fail(struct node *node, struct task *task, enum copy_failure failure, const char *text,
-	       struct err *err) MUST_CHECK;
-/* The same for the outcome of a call. */
-bool node_fail_call(struct node *node, struct task *task, const struct kubo_done *done,
-		    struct err *err) MUST_CHECK;
 /* Has the pre-unpin check decide about the task after this step's calls. */
-void node_ask_to_remove(struct node *node, struct task *task, const struct kubo_pin *pin);
+void unpin_ask(struct node *node, const struct task *task);
 
 /* Reports a failed attempt of a removal to the worker's jobs. */
 void unpin_report_failure(struct node *node, struct task *task, const char *reason);
@@ -441,29 +418,7 @@ void unpin_retry_stuck(struct node *node);
 /* ---- repair.c: damaged copies ---------------------------------------------------------- */
 
 #define REPAIR_CALLS 4 /* concurrent repairs on one node */
-#define READ_BREAKS  "reading it breaks the connection to Kubo each time" /* as a damage */
 
-/* Reports the pinned copy of an assignment as damaged, as a check has found, and queues its repair. */
-bool repair_add(struct node *node, const struct bus_msg *assignment, const char *damage,
-		struct err *err) MUST_CHECK;
-/* Describes the block at which an export has failed. */
-const char *repair_block_damage(const struct kubo_done *check, struct arena *mem);
-/* Sets the task's error, and keeps the record of its damage.  `text` may be empty. */
-void repair_set_error(struct task *task, const char *text);
-/* Counts the task as damaged or not, as its copy says. */
-void repair_count(struct node *node, struct task *task);
-/* Makes the copy a damaged one; the caller reports it. */
-void repair_mark(struct node *node, struct task *task, const char *damage);
-/* Whether a copy that Kubo has pinned must be read before it counts. */
-bool repair_is_due(const struct node *node, const struct task *task);
-/* True if only its assignment asks for that read, which then takes the slot of a fetch. */
-bool repair_reads_first(const struct task *task);
-/* For a task whose pin is there. */
-bool repair_begin(struct node *node, struct task *task, struct err *err) MUST_CHECK;
-bool repair_done(struct node *node, struct task *task, const struct kubo_done *done,
-		 struct err *err) MUST_CHECK;
-/* Tries a damaged task again at once. */
-void repair_hurry(struct node *node, struct task *task);
 /* A fetch has met a corrupt block, which may belong to no copy. */
 void repair_leftover(struct node *node);
 /* Has Kubo delete corrupt blocks when that is wanted and due. */
@@ -488,40 +443,6 @@ bool sources_take_reply(struct node *node, const struct bus_msg *msg);
 bool sources_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 void sources_free(struct source_search *search); /* NULL is fine */
 
-/* ---- narrow.c: from a recursive pin to a direct one -------------------------------------- */
-
-/* True if the task wants only the root of the DAG that our pin holds. */
-bool narrow_is_due(const struct task *task);
-bool narrow_begin(struct node *node, struct task *task, const struct kubo_pin *pin,
-		  struct err *err) MUST_CHECK;
-/* Checks that a settled direct copy is not pinned recursively, as it may be after a restore. */
-void narrow_if_needed(struct node *node, const struct bus_msg *assignment);
-/* The pre-unpin check has answered. */
-bool narrow_decided(struct node *node, struct task *task, bool allowed, struct err *err) MUST_CHECK;
-/* Removes the anchor of a task whose own pin is there. */
-bool narrow_unanchor(struct node *node, struct task *task, struct err *err) MUST_CHECK;
-/* A call of one of its steps has ended. */
-bool narrow_done(struct node *node, struct task *task, const struct kubo_done *done,
-		 struct err *err) MUST_CHECK;
-
-/* ---- widen.c: from a direct pin to a recursive one --------------------------------------- */
-
-/* Takes over what a new assignment says about the root block. */
-void widen_assign(struct task *task);
-/* The task's probes have found no pin of the assigned mode. */
-void widen_probed(struct task *task);
-/* Takes note of the outcome of a pin/add. */
-void widen_fetched(struct task *task, const struct kubo_done *done);
-/* True if the task's next fetch is to pin only the root. */
-bool widen_pins_root_first(const struct task *task);
-/* True if the root must be read before the task's next fetch. */
-bool widen_check_is_due(const struct task *task);
-/* Starts that read. */
-bool widen_check(struct node *node, struct task *task, struct err *err) MUST_CHECK;
-/* A call of one of its steps has ended. */
-bool widen_done(struct node *node, struct task *task, const struct kubo_done *done,
-		struct err *err) MUST_CHECK;
-
 /* ---- space.c: a full disk, and what failed fetches leave on it ---------------------------- */
 
 /* Learns from the outcome of a call that writes. */
@@ -536,10 +457,8 @@ const char *space_refusal(const struct node *node);
 
 /* For a fetch that has stopped growing: stores the block of an empty file, which it may be waiting for. */
 bool empty_block_offer(struct node *node, const struct task *t, struct err *err) MUST_CHECK;
-/* What a task's fetches have left, after one that has walked so many bytes. */
-uint64_t space_left_by(const struct node *node, const struct task *task, uint64_t walked);
-/* The task's fetches have left so many bytes that no pin holds. */
-void space_set_leftover(struct node *node, struct task *task, uint64_t bytes);
+/* The fetches of an owner have left so many more bytes that no pin holds. */
+void space_add_leftover(struct node *node, struct slice owner, int64_t bytes);
 /* Counts the copy that the task has just unpinned, for the owner that removed it. */
 void space_add_removed(struct node *node, const struct task *t);
 /* Forgets the leftovers that were reported or collected. */
@@ -613,24 +532,8 @@ void node_show_fetches(struct node *node);
 bool gc_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 /* A call of the collection has ended. */
 bool gc_done(struct node *node, const struct kubo_done *done, struct err *err) MUST_CHECK;
-/* Counts the task as untried while it has no pin and its blocks may still be on the node. */
-void gc_count(struct node *node, struct task *task);
 /* Takes over the result of an earlier worker's last collection.  `error` is empty after a success. */
 void gc_restore_failure(struct node *node, const char *error);
-/* Counts a task among the lost pins that the store may not know of yet, or stops counting it. */
-static inline void node_set_missing(struct node *node, struct task *task, bool missing)
-{
-	node->counts.missing -= task->missing;
-	task->missing = missing;
-	node->counts.missing += task->missing;
-}
-
-/* No collection waits for the task any more: it has an outcome, or none is wanted. */
-static inline void node_end_rescue(struct node *node, struct task *task)
-{
-	node->counts.rescue -= task->rescue;
-	task->rescue = false;
-}
 
 /* ---- measure.c: sizes ------------------------------------------------------------ */
 
@@ -690,9 +593,9 @@ void inventory_free(struct inventory *inventory);         /* NULL is fine */
 bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err) MUST_CHECK;
 
 /* Re-reads the owner and the origins of a fetch that is about to be retried.  Requests come and go
- * without a new generation, and their creation times do not order those changes (rule R1).  If the
- * store cannot be read, the task stays as it is. */
-void sync_refresh_requests(struct node *node, struct task *task);
+ * without a new generation, and their creation times do not order those changes (rule R1).  False if the
+ * store cannot be read, or the order is about to change. */
+bool sync_read_requests(struct node *node, const struct task *task, struct bus_msg *out);
 
 /* Whether another node holds the content of a task.  False also if the store cannot be read. */
 bool sync_has_source(struct node *node, const struct task *task);

@@ -34,8 +34,8 @@ void node_dial_origins(struct node *node, const struct task *t)
 {
 	const struct worker_policy *policy = &node->worker->policy;
 	struct slice_list best =
-		origins_rank(t->origins, policy->origin_nets, policy->n_origin_nets, ORIGINS_MAX,
-			     node->worker->mem);
+		origins_rank(t->order.origins, policy->origin_nets, policy->n_origin_nets,
+			     ORIGINS_MAX, node->worker->mem);
 
 	for (size_t i = 0; i < best.n && node->n_dials < policy->max_dials; i++) {
 		struct err err = { 0 };

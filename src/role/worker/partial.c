@@ -1,13 +1,13 @@
 #include "role/worker/partial.h"
 
-#include "role/worker/node.h"
+#include "base/size_text.h"
 
 #define USUAL_BLOCK_BYTES (UINT64_C(256) << 10)
 #define COUNT_MAX_BYTES   (UINT64_C(1) << 30) /* beyond this, one report makes no difference */
 
 bool partial_wants_dag(const struct task *t)
 {
-	return t->copy.mode == PIN_RECURSIVE && !t->root.fetching;
+	return t->copy.mode == PIN_RECURSIVE && !t->fetch.is_for_root;
 }
 
 uint64_t partial_walked(const struct task *t)
@@ -25,8 +25,17 @@ bool partial_is_growing(const struct task *t)
 		return false;
 	if (t->copy.attempts == 0)
 		return true;
-	return t->fetch.seen.nodes > t->furthest.nodes &&
+	return t->fetch.seen.nodes > t->partial.furthest.nodes &&
 	       partial_walked(t) > t->partial.facts.bytes;
+}
+
+bool partial_may_be_protected(const struct task *t, const struct task_view *v)
+{
+	const uint64_t codec = cid_codec(&t->cid);
+
+	if (codec != CODEC_DAG_PB && codec != CODEC_RAW)
+		return false;
+	return v->has_mfs && !t->partial.mfs_refused;
 }
 
 static bool has_blocks(struct copy_partial facts)
@@ -35,91 +44,118 @@ static bool has_blocks(struct copy_partial facts)
 	       facts.state == PARTIAL_OVERSIZED;
 }
 
-struct copy_partial partial_facts(const struct node *node, const struct task *t)
+struct copy_partial partial_facts(const struct task *t, const struct task_view *v)
 {
 	struct copy_partial facts = t->partial.facts;
-	const bool exceeds_node = node->capacity_bytes > 0 && facts.min_size > node->capacity_bytes;
+	const bool exceeds_node = v->capacity_bytes > 0 && facts.min_size > v->capacity_bytes;
 
 	if (!has_blocks(facts))
 		return facts;
 	if (facts.limit == FETCH_LIMIT_QUOTA || (exceeds_node && facts.limit == FETCH_LIMIT_ROOM))
 		facts.state = PARTIAL_OVERSIZED;
 	else
-		facts.state = protect_is_possible(node, t) ? PARTIAL_KEPT : PARTIAL_UNPROTECTED;
+		facts.state = partial_may_be_protected(t, v) ? PARTIAL_KEPT : PARTIAL_UNPROTECTED;
 	return facts;
 }
 
-void partial_measured(const struct node *node, struct task *t)
+const char *partial_limit_text(const struct task *t, struct arena *mem)
 {
-	const uint64_t grown =
-		node->used_bytes > t->used_before ? node->used_bytes - t->used_before : 0;
+	const uint64_t size = t->partial.facts.min_size;
+
+	if (size == 0 && t->fetch.limit == FETCH_LIMIT_QUOTA)
+		return "not fetched: the owner's other pins that exceed its quota already take a "
+		       "tenth of the node";
+	if (size == 0 || !partial_wants_dag(t))
+		return "not fetched: the node has reached its Datastore.StorageMax";
+	return arena_printf(mem, "fetch stopped: the content has at least %s, %s",
+			    size_text((double)size, mem),
+			    t->fetch.limit == FETCH_LIMIT_QUOTA
+				    ? "which exceeds the storage quota"
+				    : "and the node has no room for it");
+}
+
+struct task_partial partial_with_blocks(struct task_partial p, uint64_t bytes)
+{
+	if (p.facts.state != PARTIAL_UNDECODABLE)
+		p.facts.state = PARTIAL_KEPT;
+	if (bytes > p.facts.bytes)
+		p.facts.bytes = bytes;
+	if (bytes > p.facts.min_size)
+		p.facts.min_size = bytes;
+	return p;
+}
+
+static uint64_t growth(const struct task *t, const struct task_view *v)
+{
+	return v->used_bytes > t->call.used_before ? v->used_bytes - t->call.used_before : 0;
+}
+
+struct task_partial partial_measured(const struct task *t, const struct task_view *v)
+{
+	struct task_partial p = t->partial;
 
 	/* The repository has lost blocks of earlier attempts, so they need room again. */
-	if (node->used_at >= t->started_at && t->partial.facts.bytes > node->used_bytes)
-		t->partial.facts.bytes = node->used_bytes;
-	if (has_blocks(t->partial.facts)) /* those of earlier attempts would seem to be shared */
-		return;
-	if (t->fetch.seen_at <= node->used_at &&
-	    t->fetch.seen.bytes > grown + t->partial.shared_bytes)
-		t->partial.shared_bytes = t->fetch.seen.bytes - grown;
+	if (v->used_at >= t->call.started_at && p.facts.bytes > v->used_bytes)
+		p.facts.bytes = v->used_bytes;
+	if (has_blocks(p.facts)) /* those of earlier attempts would seem to be shared */
+		return p;
+	if (t->fetch.seen_at <= v->used_at && t->fetch.seen.bytes > growth(t, v) + p.shared_bytes)
+		p.shared_bytes = t->fetch.seen.bytes - growth(t, v);
+	return p;
 }
 
-static void note_blocks(struct copy_partial *facts, uint64_t bytes)
+/* The walk also counts blocks that were there.  The node's growth is the better bound, if it was
+ * measured after the last block came. */
+static uint64_t left_by(const struct task *t, uint64_t walked, const struct task_view *v)
 {
-	if (facts->state != PARTIAL_UNDECODABLE)
-		facts->state = PARTIAL_KEPT;
-	if (bytes > facts->bytes)
-		facts->bytes = bytes;
-	if (bytes > facts->min_size)
-		facts->min_size = bytes;
+	const uint64_t by_growth = t->partial.left_bytes + growth(t, v);
+
+	return v->used_at > t->call.grown_at && by_growth < walked ? by_growth : walked;
 }
 
-bool partial_report_unprotected(struct node *node, struct task *t, struct err *err)
+struct task_partial partial_fetched(const struct task *t, const struct kubo_done *done,
+				    const struct task_view *v)
 {
-	if (t->copy.attempts > 0 || !partial_is_growing(t) || protect_is_possible(node, t))
-		return true;
-	note_blocks(&t->partial.facts, t->fetch.seen.bytes);
-	return node_report(node, t, COPY_PINNING, err);
-}
-
-void partial_fetched(struct task *t, const struct kubo_done *done)
-{
-	struct copy_partial *facts = &t->partial.facts;
-	const bool is_cancelled = done->outcome == KUBO_CANCELED;
+	struct task_partial p = t->partial;
 	/* Kubo hides the cause when it cannot store a block below the root. */
 	const bool may_lack_space =
 		done->outcome == KUBO_DISK_FULL || done->outcome == KUBO_UNKNOWN;
 
+	if (done->progress.nodes > p.furthest.nodes) {
+		p.furthest = done->progress;
+		p.left_bytes = done->outcome == KUBO_OK ? 0 : left_by(t, done->progress.bytes, v);
+	}
 	if (!partial_wants_dag(t) || t->fetch.limit != FETCH_LIMIT_NONE)
-		return;
-	t->fetch.was_interrupted = is_cancelled && !t->fetch.is_stopped && partial_is_growing(t);
+		return p;
 	if (t->fetch.is_stopped || may_lack_space)
-		t->partial.needs_count =
+		p.needs_count =
 			done->progress.bytes < COUNT_MAX_BYTES && cid_codec(&t->cid) != CODEC_RAW;
-
 	if (done->progress.nodes > 0)
-		note_blocks(facts, done->progress.bytes);
-	else if (facts->state == PARTIAL_UNKNOWN && (done->outcome == KUBO_STALLED || t->patient))
-		facts->state = PARTIAL_NONE;
+		return partial_with_blocks(p, done->progress.bytes);
+	if (p.facts.state == PARTIAL_UNKNOWN &&
+	    (done->outcome == KUBO_STALLED || t->call.is_patient))
+		p.facts.state = PARTIAL_NONE;
+	return p;
 }
 
-void partial_counted(struct task *t, const struct kubo_done *done)
+struct task_partial partial_counted(const struct task *t, const struct kubo_done *done)
 {
-	t->partial.needs_count = false;
-	t->partial.is_whole = done->outcome == KUBO_OK;
-	if (done->size_bytes > 0)
-		note_blocks(&t->partial.facts, done->size_bytes);
+	struct task_partial p = t->partial;
+
+	p.needs_count = false;
 	if (t->fetch.seen.nodes > 0)
-		t->partial.block_bytes = done->size_bytes / t->fetch.seen.nodes + 1;
+		p.block_bytes = done->size_bytes / t->fetch.seen.nodes + 1;
+	return done->size_bytes > 0 ? partial_with_blocks(p, done->size_bytes) : p;
 }
 
-void partial_collected(struct task *t)
+struct task_partial partial_collected(struct task_partial p, bool is_undecodable)
 {
-	struct copy_partial *facts = &t->partial.facts;
-
-	if (has_blocks(*facts))
-		facts->state = PARTIAL_COLLECTED;
-	if (t->partial.shared_bytes < facts->bytes)
-		facts->bytes = t->partial.shared_bytes;
-	t->partial.shared_bytes = 0;
+	if (is_undecodable)
+		p.facts.state = PARTIAL_UNDECODABLE;
+	if (has_blocks(p.facts))
+		p.facts.state = PARTIAL_COLLECTED;
+	if (p.shared_bytes < p.facts.bytes)
+		p.facts.bytes = p.shared_bytes;
+	p.shared_bytes = 0;
+	return p;
 }

@@ -12,18 +12,9 @@
 #define PAGE           256
 #define CLEAR_RETRY_US US_PER_MIN
 
-static bool has_mfs(const struct node *node)
+bool protect_has_mfs(const struct node *node)
 {
 	return !node->protection.rm_refused && !node->protection.cp_refused && !node->disk_full;
-}
-
-bool protect_is_possible(const struct node *node, const struct task *t)
-{
-	const uint64_t codec = cid_codec(&t->cid);
-
-	if (codec != CODEC_DAG_PB && codec != CODEC_RAW)
-		return false;
-	return has_mfs(node) && !t->partial.mfs_refused;
 }
 
 void protect_reset(struct node *node)
@@ -59,7 +50,8 @@ static bool is_oversized(struct node *node, const struct cid *cid, struct copy_p
 static void add(struct node *node, const struct cid *cid, const struct copy *copy,
 		const struct task *t)
 {
-	const struct copy_partial facts = t ? partial_facts(node, t) : copy_partial(copy);
+	const struct task_view view = node_view(node);
+	const struct copy_partial facts = t ? partial_facts(t, &view) : copy_partial(copy);
 	struct protection *p = &node->protection;
 	struct unfinished entry = { .cid = *cid,
 				    .bytes = facts.bytes,
@@ -87,7 +79,7 @@ static void add(struct node *node, const struct cid *cid, const struct copy *cop
 
 static void add_task(void *node, struct task *t)
 {
-	if (!t->has_pin || t->probed != KUBO_RECURSIVE)
+	if (!t->pin.is_there || t->pin.probed != KUBO_RECURSIVE)
 		add(node, &t->cid, &t->copy, t);
 }
 
@@ -158,7 +150,7 @@ static bool check_fate(struct node *node, struct unfinished *entry, struct err *
 
 	if (entry->fate != UNFINISHED_KEPT || entry->has_entry)
 		return true;
-	if (!has_mfs(node))
+	if (!protect_has_mfs(node))
 		entry->fate = UNFINISHED_GIVEN_UP;
 	else if (!cluster_denied(node->worker->options.cluster, &entry->cid, node->worker->mem,
 				 &denied, err))
@@ -267,7 +259,9 @@ static void after_adding(struct node *node, struct unfinished *entry, const stru
 		note_error(&node->protection, done);
 	}
 	if (t)
-		t->partial.mfs_refused = entry->fate == UNFINISHED_REFUSED;
+		task_tell(node, t,
+			  (struct task_event){ .kind = EVENT_PROTECTED,
+					       .yes = entry->fate != UNFINISHED_REFUSED });
 }
 
 static void after_search(struct protection *p, bool found)
@@ -398,10 +392,10 @@ static bool report_collected(struct node *node, const struct unfinished *entry, 
 			 "content %s",
 			 node->peer_no,
 			 size_text((double)t->partial.facts.bytes, node->worker->mem), text);
-	if (entry->fate == UNFINISHED_UNDECODABLE)
-		t->partial.facts.state = PARTIAL_UNDECODABLE;
-	partial_collected(t);
-	return node_report(node, t, copy_state(&t->copy), err);
+	return task_send(node, t,
+			 (struct task_event){ .kind = EVENT_DELETED,
+					      .yes = entry->fate == UNFINISHED_UNDECODABLE },
+			 err);
 }
 
 void protect_collected(struct node *node)

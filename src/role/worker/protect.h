@@ -32,8 +32,8 @@ struct protection {
 	char error[TASK_ERROR_MAX + 1]; /* not empty: why the collection cannot run now */
 };
 
-/* Whether an MFS entry can keep the task's blocks, as far as that is known. */
-bool protect_is_possible(const struct node *node, const struct task *task);
+/* Whether the node can get MFS entries, as far as that is known. */
+bool protect_has_mfs(const struct node *node);
 
 /* Forgets the entries, and has their directory removed. */
 void protect_reset(struct node *node);

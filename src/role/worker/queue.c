@@ -1,39 +1,11 @@
 /* queue.c -- assignments come in, tasks wait for their turn and get it. */
 #include "base/alloc.h"
 #include "base/log.h"
-#include "model/lost_found.h"
 #include "role/worker/node.h"
 
 #define HELD_UP_PATIENCES 10 /* so long nothing may have had a turn until a slot is lent */
 
 /* ---- turns ------------------------------------------------------------------------- */
-
-static int64_t until(int64_t due_us, int64_t now_us, int64_t most_us)
-{
-	int64_t wait = due_us - now_us;
-
-	return wait < most_us ? wait : most_us;
-}
-
-/* How long a task has to wait yet.  The times are wall times, others' too: a clock that was
- * set back must not hold anything up for longer than was meant. */
-static int64_t wait_of(const struct node *node, const struct task *t)
-{
-	const struct worker_policy *policy = &node->worker->policy;
-	int64_t now = node_wall_us(node), grace = 0, retry = 0;
-
-	if (!t->copy.desired || copy_is_narrowing(&t->copy))
-		grace = until(t->copy.assigned_at + policy->unpin_grace_us, now,
-			      policy->unpin_grace_us);
-	if (copy_backs_off(&t->copy))
-		retry = until(t->copy.next_at, now, policy->retry.max_us);
-	return grace > retry ? grace : retry;
-}
-
-static struct turn *turn_of(struct node *node, const struct task *t)
-{
-	return t->copy.desired && !t->to_judge ? &node->turn : &node->removals;
-}
 
 void node_leave_turn(struct task *t)
 {
@@ -43,166 +15,68 @@ void node_leave_turn(struct task *t)
 	t->among = NULL;
 }
 
-static void begin_waiting(struct node *node, struct task *t)
-{
-	t->step = TASK_WAITING;
-	t->among = turn_of(node, t);
-	t->listings_before = node->direct_pins.started;
-}
-
-void node_retry_at(struct node *node, struct task *t, int64_t due_us)
+void node_place(struct node *node, struct task *t, int64_t due_us)
 {
 	node_leave_turn(t);
-	begin_waiting(node, t);
-	turn_add_retry(t->among, &t->turn, t->owner, due_us);
-}
-
-/* Puts a task where it waits. */
-void node_queue(struct node *node, struct task *t)
-{
-	int64_t wait = wait_of(node, t);
-
-	if (!t->to_judge && (wait > 0 || copy_backs_off(&t->copy))) {
-		node_retry_at(node, t, node_mono_us(node) + (wait > 0 ? wait : 0));
-		return;
-	}
-	node_leave_turn(t);
-	begin_waiting(node, t);
-	turn_add_fresh(t->among, &t->turn, t->owner, t->copy.priority, t->asked_at);
+	t->among = t->copy.desired && !t->attempt.to_judge ? &node->turn : &node->removals;
+	if (due_us != 0)
+		turn_add_retry(t->among, &t->turn, t->order.owner, due_us);
+	else
+		turn_add_fresh(t->among, &t->turn, t->order.owner, t->copy.priority,
+			       t->order.asked_at);
 }
 
 void node_forget(struct node *node, struct task *t)
 {
 	node_leave_turn(t);
-	node_end_rescue(node, t);
-	node_set_missing(node, t, false);
-	node->counts.damaged -= t->damaged;
-	node->counts.untried -= t->untried;
+	node_count_task(node, t, -1);
 	unpin_clear_failure(node, t);
 	journal_remove(&node->journal, t);
 }
 
 /* ---- assignments --------------------------------------------------------------------- */
 
-/* A worker that knows a newer generation answers with it (R4).  A state of an older generation
- * says nothing of this one: as long as it waits, it is queued. */
-static void answer_newer(struct node *node, struct task *t)
+static void after_new_order(struct node *node, struct task *t, const struct bus_msg *msg)
 {
-	struct err err = { 0 };
+	struct err err;
 
-	if (!node_report(node, t, copy_state(&t->copy), &err))
-		log_err(LOG_WARN, &err, "cannot reply to an outdated assignment");
-}
-
-/* Somebody asked for it since: his origins may be what was missing. */
-static void take_requests(struct node *node, struct task *t, const struct bus_msg *msg)
-{
-	const bool is_root_new = msg->root_first && !t->root.wanted && !t->root.held;
-
-	if (msg->asked_at <= t->asked_at)
-		return;
-	task_set_requests(t, msg);
-	if (t->step == TASK_FETCHING && is_root_new) { /* the blocks that have arrived stay */
-		t->renewed = true;
-		kubo_cancel(node->worker->options.kubo, t->op);
-	} else if (t->step == TASK_FETCHING) {
-		node_dial_origins(node, t);
-	} else if (!t->op) {
-		node_queue(node, t);
-	} else if (t->step == TASK_REPAIRING && !t->repair.had_request) {
-		t->repair.has_news = t->repair.had_request = t->damaged;
-	}
-}
-
-/* A fetch starts with a walk of what the node has, so it is not restarted more often than that is worth. */
-static bool has_waited_long(const struct node *node, const struct task *t)
-{
-	const int64_t last_us = t->fetch.seen_at > t->started_at ? t->fetch.seen_at : t->started_at;
-
-	return node_mono_us(node) - last_us >= 4 * (last_us - t->started_at);
-}
-
-/* A call that waits for blocks does not notice when Kubo's dag/import stores them. */
-void node_see_delivery(struct node *node, struct task *t, bool is_pinned)
-{
-	if (!t->copy.desired || (!is_pinned && owner_is_lost_found(t->owner)))
-		return;
-	if (!t->op && copy_backs_off(&t->copy)) {
-		t->copy.next_at = 0;
-		node_queue(node, t);
-	}
-	t->repair.has_news = t->damaged;
-	if (!t->op || t->step != TASK_FETCHING)
-		return;
-	t->fetch.has_delivery = true;
-	if (is_pinned || has_waited_long(node, t)) {
-		t->renewed = true;
-		kubo_cancel(node->worker->options.kubo, t->op);
-	}
-}
-
-static bool may_take_long(enum task_step step)
-{
-	return step == TASK_FETCHING || step == TASK_REPAIRING || step == TASK_COUNTING;
-}
-
-void node_assign(struct node *node, const struct bus_msg *msg)
-{
-	struct task *t = journal_find(&node->journal, msg->cid);
-	struct cid cid;
-	struct err err = { 0 };
-
-	if (t && msg->copy.gen < t->copy.gen) {
-		answer_newer(node, t);
-		return;
-	}
-	if (t && msg->copy.gen == t->copy.gen) { /* under way */
-		/* A report from a clock that was ahead would otherwise hide all later ones. */
-		if (msg->copy.stamp > t->copy.stamp)
-			copy_restamp(&t->copy, msg->copy.stamp);
-		take_requests(node, t, msg);
-		return;
-	}
-	if (!t) {
-		if (!cid_decode(msg->cid, &cid, &err)) {
-			log_err(LOG_ERROR, &err, "assignment");
-			return;
-		}
-		t = journal_add(&node->journal, &cid);
-		t->waits_since = node_mono_us(node);
-	}
 	if (msg->asked_at > node->newest_asked_at) {
 		node->newest_cid = t->cid;
 		node->newest_asked_at = msg->asked_at;
 	}
 	measure_assign(node, msg->cid, &msg->copy);
 	recent_forget(&node->scrub.queue, &t->cid);
-	if (msg->copy.mode > t->copy.mode) /* a missing recursive pin is no loss then */
-		t->was_pinned = false;
-	t->was_pinned = t->was_pinned || copy_state(&msg->copy) == COPY_PINNED;
-	task_assign(t, msg);
-	node->limits.may_have_limited |= t->partial.facts.limit != FETCH_LIMIT_NONE;
-	widen_assign(t);
-	repair_count(node, t);
-	gc_count(node, t);
-	t->to_judge = false;
-	if (t->copy.desired) {
+	if (t->copy.desired)
 		unpin_clear_failure(node, t);
-	} else {
+	else
 		unpin_restore_failure(node, t);
-		node_end_rescue(node, t);
-	}
-	if (t->op) {
-		t->renewed = true; /* what runs ends first, then the new order is looked at */
-		t->repair.has_news = t->damaged;
-		if (may_take_long(t->step) && !t->copy.desired)
-			kubo_cancel(node->worker->options.kubo, t->op);
-		return;
-	}
-	node_queue(node, t);
 	/* It may wait for long, and nothing else tells that it is in vain. */
-	if (t->copy.failure == FAILURE_DENIED && !node_judge(node, t, &err))
+	if (!t->op && t->copy.failure == FAILURE_DENIED && !node_judge(node, t, &err))
 		log_err(LOG_WARN, &err, "cannot read the deny list");
+}
+
+struct task *node_assign_since(struct node *node, const struct bus_msg *msg, int64_t since_us)
+{
+	struct task *t = journal_find(&node->journal, msg->cid);
+	const bool is_new = !t || msg->copy.gen > t->copy.gen;
+	struct cid cid;
+	struct err err;
+
+	if (!t && !cid_decode(msg->cid, &cid, &err)) {
+		log_err(LOG_ERROR, &err, "assignment");
+		return NULL;
+	}
+	t = t ? t : journal_add(&node->journal, &cid);
+	task_tell(node, t,
+		  (struct task_event){ .kind = EVENT_ASSIGNED, .msg = msg, .at_us = since_us });
+	if (is_new)
+		after_new_order(node, t, msg);
+	return t;
+}
+
+struct task *node_assign(struct node *node, const struct bus_msg *msg)
+{
+	return node_assign_since(node, msg, 0);
 }
 
 static void revive(void *ctx, struct task *t)
@@ -211,7 +85,7 @@ static void revive(void *ctx, struct task *t)
 
 	if (t->op || t->turn.place == TURN_FRESH)
 		return;
-	node_queue(node, t);
+	task_tell(node, t, (struct task_event){ .kind = EVENT_REQUEUE });
 }
 
 void node_revive(struct node *node)
@@ -283,7 +157,7 @@ static bool may_forget(const struct turn_entry *e)
 {
 	const struct task *t = CONTAINER_OF(e, const struct task, turn);
 
-	return !t->owed && !(t->untried && copy_backs_off(&t->copy));
+	return !t->pin.owed && !(t->pin.untried && copy_backs_off(&t->copy));
 }
 
 bool node_evict_retry(struct node *node)
@@ -352,7 +226,7 @@ static bool has_turn(const struct node *node)
 /* A fetch tells that it lasts, once, and each task how it ends. */
 static size_t owed_by(const struct task *t)
 {
-	return !t->copy.desired || (t->step == TASK_FETCHING && t->told_pinning) ? 1 : 2;
+	return !t->copy.desired || (t->step == TASK_FETCHING && t->attempt.told_pinning) ? 1 : 2;
 }
 
 static void owe(struct node *node, size_t reports)
@@ -407,10 +281,7 @@ static bool begin(struct node *node, struct turn_entry *e, struct err *err)
 	struct task *t = CONTAINER_OF(e, struct task, turn);
 
 	owe(node, node->owed + owed_by(t));
-	if (node_begin(node, t, err))
-		return true;
-	node_put_back(node, t);
-	return false;
+	return task_send(node, t, (struct task_event){ .kind = EVENT_TURN }, err);
 }
 
 bool node_carry(struct node *node, struct err *err)

@@ -9,17 +9,17 @@ struct recent {
 	enum recent_read result;
 };
 
-/* The salt comes first, so that tenants cannot choose CIDs that share a hash chain. */
-struct key {
-	uint64_t salt;
-	uint8_t cid[sizeof(((struct cid *)0)->bytes)];
-};
-
-static struct slice key_of(const struct read_queue *q, const struct cid *cid, struct key *key)
+struct slice salted_cid(uint64_t salt, struct slice cid, struct salted_cid *key)
 {
-	key->salt = q->salt;
-	memcpy(key->cid, cid->bytes, cid->len);
-	return SLICE_OF(key, sizeof(key->salt) + cid->len);
+	key->salt = salt;
+	memcpy(key->cid, cid.ptr, cid.len);
+	return SLICE_OF(key, sizeof(key->salt) + cid.len);
+}
+
+static struct slice key_of(const struct read_queue *q, const struct cid *cid,
+			   struct salted_cid *key)
+{
+	return salted_cid(q->salt, cid_slice(cid), key);
 }
 
 void read_queue_init(struct read_queue *q, uint64_t salt)
@@ -40,7 +40,7 @@ void read_queue_clear(struct read_queue *q)
 
 struct queued_read *read_queue_find(const struct read_queue *q, const struct cid *cid)
 {
-	struct key key;
+	struct salted_cid key;
 
 	return map_get(&q->queued, key_of(q, cid, &key));
 }
@@ -55,7 +55,7 @@ struct queued_read *read_queue_add(struct read_queue *q, const struct cid *cid,
 {
 	struct queued_read *read = read_queue_find(q, cid);
 	struct turn_entry *spare;
-	struct key key;
+	struct salted_cid key;
 
 	if (read)
 		return read;
@@ -100,7 +100,7 @@ void recent_note(struct read_queue *q, const struct cid *cid, enum pin_mode mode
 		 enum recent_read result, int64_t now_us)
 {
 	struct recent *entry;
-	struct key key;
+	struct salted_cid key;
 
 	recent_forget(q, cid);
 	while ((entry = map_first(&q->recent)) &&
@@ -117,7 +117,7 @@ void recent_note(struct read_queue *q, const struct cid *cid, enum pin_mode mode
 enum recent_read recent_find(const struct read_queue *q, const struct cid *cid, enum pin_mode mode,
 			     int64_t now_us)
 {
-	struct key key;
+	struct salted_cid key;
 	const struct recent *entry = map_get(&q->recent, key_of(q, cid, &key));
 
 	if (!entry || entry->until_us < now_us || entry->mode < mode)
@@ -128,7 +128,7 @@ enum recent_read recent_find(const struct read_queue *q, const struct cid *cid, 
 void recent_forget(struct read_queue *q, const struct cid *cid)
 {
 	struct recent *entry;
-	struct key key;
+	struct salted_cid key;
 
 	if (!cid) {
 		map_free(&q->recent);

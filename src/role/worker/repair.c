@@ -11,7 +11,6 @@
  * need it are replaced at once.
  */
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "base/counted.h"
 #include "base/log.h"
@@ -26,203 +25,6 @@
 #define UNREADABLE "kept, as the node has unreadable blocks; see the runbook PinfoldCopiesDamaged"
 #define DROP_FAILS "kept, as the node cannot delete corrupt blocks"
 
-void repair_set_error(struct task *t, const char *text)
-{
-	struct slice rest = t->copy.error;
-	char head[TASK_ERROR_MAX + 1], error[TASK_ERROR_MAX + 1];
-	struct slice damage;
-
-	if (!copy_is_damaged(&t->copy)) {
-		task_set_error(t, slice_str(text));
-		return;
-	}
-	damage = slice_cut(&rest, ';');
-	(void)snprintf(head, sizeof(head), "%.*s%s", SLICE_FMT(damage), *text ? "; " : "");
-	task_join_error(error, head, text);
-	task_set_error(t, slice_str(error));
-}
-
-void repair_count(struct node *node, struct task *t)
-{
-	node->counts.damaged -= t->damaged;
-	t->damaged = t->copy.desired && copy_is_damaged(&t->copy);
-	node->counts.damaged += t->damaged;
-	if (t->damaged || !t->copy.desired)
-		node_set_missing(node, t, false);
-}
-
-/* No collection begins before the next attempt, and an ordered check waits for it. */
-static void await_attempt(struct node *node, struct task *t)
-{
-	node->counts.rescue += !t->rescue;
-	t->rescue = true;
-}
-
-void repair_mark(struct node *node, struct task *t, const char *damage)
-{
-	char error[TASK_ERROR_MAX + 1], text[CID_TEXT_MAX];
-
-	cid_text(&t->cid, 0, text);
-	log_warn("the copy of %s on node %u is damaged: %s", text, node->peer_no, damage);
-	(void)snprintf(error, sizeof(error), "%s%s", copy_check_prefix(CHECK_DAMAGED), damage);
-	task_set_error(t, slice_str(error));
-	repair_count(node, t);
-}
-
-const char *repair_block_damage(const struct kubo_done *check, struct arena *mem)
-{
-	const char *what = check->outcome == KUBO_CORRUPT ? "corrupt"
-			   : check->check.unreadable      ? "unreadable"
-							  : "missing";
-
-	return arena_printf(mem, "block %.100s is %s", check->check.block, what);
-}
-
-bool repair_add(struct node *node, const struct bus_msg *assignment, const char *damage,
-		struct err *err)
-{
-	struct task *t;
-
-	node_assign(node, assignment);
-	t = journal_find(&node->journal, assignment->cid);
-	repair_mark(node, t, damage);
-	t->copy.failure = FAILURE_OTHER;
-	t->copy.failing_since = node_wall_us(node);
-	t->copy.next_at = 0;
-	await_attempt(node, t);
-	return node_report(node, t, COPY_ERROR, err);
-}
-
-bool repair_is_due(const struct node *node, const struct task *t)
-{
-	return t->damaged || (node->scrub.state.has_corrupt && !t->checked) ||
-	       repair_reads_first(t);
-}
-
-bool repair_reads_first(const struct task *t)
-{
-	if (t->damaged || t->checked)
-		return false;
-	return t->read_first && t->copy.state != COPY_PINNED;
-}
-
-/* A repair is otherwise silent until it ends.  The status would go on naming the obstacle of the previous
- * attempt, and the relay would send no blocks. */
-static bool report_resumed(struct node *node, struct task *t, struct err *err)
-{
-	switch (t->copy.failure) {
-	case FAILURE_DENIED: /* those attempts are no reason to replace the copy */
-		t->copy.attempts = 0;
-		t->copy.failing_since = node_wall_us(node);
-		break;
-	case FAILURE_NO_SPACE:
-	case FAILURE_UNREACHABLE:
-	case FAILURE_REFUSED:
-		break;
-	default:
-		return true;
-	}
-	t->copy.failure = FAILURE_OTHER;
-	t->copy.next_at = 0;
-	t->partial.facts.limit = FETCH_LIMIT_NONE;
-	repair_set_error(t, "");
-	return node_report(node, t, COPY_ERROR, err);
-}
-
-bool repair_begin(struct node *node, struct task *t, struct err *err)
-{
-	const struct worker_policy *policy = &node->worker->policy;
-	char text[CID_TEXT_MAX];
-	const char *denied = NULL;
-	const bool lacks_slot = node->n_repairing >= REPAIR_CALLS && !repair_reads_first(t);
-
-	if (t->damaged && !node_is_denied(node, t, &denied, err))
-		return false;
-	if (denied)
-		return node_fail(node, t, FAILURE_DENIED, denied, err);
-	if (t->damaged && node_cannot_write(node))
-		return node_fail(node, t, FAILURE_NO_SPACE, space_refusal(node), err);
-	t->to_judge = false;
-	if (lacks_slot || node_gc_holds(node)) {
-		node_retry_at(node, t, node_mono_us(node) + policy->retry.min_us);
-		return true;
-	}
-	if (t->damaged && !report_resumed(node, t, err))
-		return false;
-	node_dial_origins(node, t);
-	scrub_target(&t->cid, (enum pin_mode)t->copy.mode, text);
-	if (!node_start(node, t, TASK_REPAIRING,
-			(struct kubo_op){ .kind = KUBO_DAG_EXPORT,
-					  .cid = text,
-					  .online = t->damaged,
-					  .stall_us = policy->stall_us },
-			err))
-		return false;
-	node->n_repairing++;
-	t->started_at = node_mono_us(node);
-	t->repair = (struct task_repair){ .had_request = t->repair.had_request,
-					  .read_at = t->started_at };
-	return true;
-}
-
-/* Fails as if for the last time, so that the planner replaces the copy now.  It is still retried. */
-static bool give_up(struct node *node, struct task *t, const char *why, struct err *err)
-{
-	if (t->copy.attempts < COPY_FAILED_ATTEMPTS) {
-		t->copy.attempts = COPY_FAILED_ATTEMPTS - 1;
-		scrub_soon(node);
-	}
-	return node_fail(node, t, FAILURE_OTHER, why, err);
-}
-
-bool repair_done(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
-{
-	char text[CID_TEXT_MAX];
-
-	t->repair.had_request = false;
-	/* Only the last of several breaks in a row comes here, and each may have crashed Kubo. */
-	if (node_trouble(done->outcome)) {
-		if (!t->damaged)
-			repair_mark(node, t, READ_BREAKS);
-		return give_up(node, t, done->text, err);
-	}
-	/* Content that Kubo cannot export is not checked, as in a scrub. */
-	t->checked = done->outcome == KUBO_OK ||
-		     (!t->damaged && !done->check.block && done->outcome != KUBO_CANCELED);
-	t->is_intact = done->outcome == KUBO_OK;
-	if (done->outcome == KUBO_OK)
-		recent_note(&node->scrub.queue, &t->cid, (enum pin_mode)t->copy.mode, RECENT_WHOLE,
-			    node_mono_us(node));
-	if (t->checked && !t->damaged)
-		return node_begin(node, t, err);
-	if (!t->damaged && done->check.block)
-		repair_mark(node, t, repair_block_damage(done, node->worker->mem));
-	if (done->outcome == KUBO_CORRUPT)
-		scrub_note_corrupt(node, true);
-	if (done->outcome != KUBO_OK && t->copy.attempts + 1 == COPY_FAILED_ATTEMPTS)
-		scrub_soon(node);
-	if (done->outcome == KUBO_OK) {
-		cid_text(&t->cid, 0, text);
-		log_info("the copy of %s on node %u is repaired", text, node->peer_no);
-		node->scrub.counts.repaired++;
-		t->repaired = true;
-		task_set_error(t, (struct slice){ 0 });
-		repair_count(node, t);
-		return node_begin(node, t, err);
-	}
-	if (done->outcome == KUBO_STALLED)
-		return node_fail(node, t, FAILURE_STALLED, "no provider sends a missing block",
-				 err);
-	if (done->outcome != KUBO_CORRUPT)
-		return node_fail_call(node, t, done, err);
-	if (!kubo_can_drop_blocks(node->agent))
-		return give_up(node, t, "this Kubo is too old to delete a corrupt block", err);
-	node->drop_wanted = true;
-	if (node->drop_refusal)
-		return give_up(node, t, node->drop_refusal, err);
-	return node_fail(node, t, FAILURE_OTHER, "waiting for Kubo to delete corrupt blocks", err);
-}
-
 void repair_leftover(struct node *node)
 {
 	scrub_note_corrupt(node, true);
@@ -233,17 +35,6 @@ void worker_note_corrupt(const struct worker_loan *loan)
 {
 	if (loan->node)
 		loan->node->corruption_noted = true;
-}
-
-void repair_hurry(struct node *node, struct task *t)
-{
-	if (!t->damaged)
-		return;
-	await_attempt(node, t);
-	if (t->op)
-		return;
-	t->copy.next_at = 0;
-	node_queue(node, t);
 }
 
 bool repair_step(struct node *node, int64_t *due_us, struct err *err)
@@ -266,7 +57,7 @@ bool repair_step(struct node *node, int64_t *due_us, struct err *err)
 
 static void hurry(void *node, struct task *t)
 {
-	repair_hurry(node, t);
+	task_tell(node, t, (struct task_event){ .kind = EVENT_HURRY });
 }
 
 /* Each run reads the whole repository, so the pause doubles for as long as the cause lasts. */

@@ -159,7 +159,7 @@ static const char *damage_of(struct node *node, const struct scrub_reader *reade
 		return NULL;
 	if (done->outcome != KUBO_NOT_LOCAL && done->outcome != KUBO_CORRUPT)
 		return NULL;
-	return repair_block_damage(done, node->worker->mem);
+	return task_block_damage(done, node->worker->mem);
 }
 
 /* The copy may have changed while it was read, so the store is asked again before any report. */
@@ -187,7 +187,9 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 	if (!found || msg.copy.gen != reader->gen)
 		return true;
 	if (done->outcome == KUBO_OK && quiet) {
-		narrow_if_needed(node, &msg);
+		/* A settled direct copy may be pinned recursively after a restore. */
+		task_tell(node, node_assign(node, &msg),
+			  (struct task_event){ .kind = EVENT_DOUBT_MODE });
 		return true;
 	}
 	if (done->outcome == KUBO_OK)
@@ -195,7 +197,10 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 	if (damage) {
 		counts->damaged++;
 		/* A survivor stops counting, and is repaired if it is desired again. */
-		return msg.copy.desired ? repair_add(node, &msg, damage, err)
+		return msg.copy.desired ? task_send(node, node_assign(node, &msg),
+						    (struct task_event){ .kind = EVENT_DAMAGED,
+									 .text = damage },
+						    err)
 					: report(node, &msg, CHECK_DAMAGED, damage, err);
 	}
 	counts->skipped++;
@@ -432,7 +437,7 @@ static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
 			continue;
 		task = journal_find(&node->journal, cid_slice(&order.cid));
 		if (task)
-			repair_hurry(node, task);
+			task_tell(node, task, (struct task_event){ .kind = EVENT_HURRY });
 		else if (!start(node, &node->scrub.readers[i], &order, err))
 			return false;
 	}

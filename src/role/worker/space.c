@@ -86,8 +86,7 @@ static void retry(void *node, struct task *t)
 {
 	if (t->op || t->copy.failure != FAILURE_NO_SPACE || t->turn.place != TURN_RETRY)
 		return;
-	t->copy.next_at = 0;
-	node_queue(node, t);
+	task_tell(node, t, (struct task_event){ .kind = EVENT_RESUME });
 }
 
 void space_resume(struct node *node)
@@ -117,17 +116,6 @@ void space_probed(struct node *node, const struct kubo_done *done)
 
 /* ---- leftovers ---- */
 
-/* The walk also counts blocks that were there.  The node's growth is the better bound, if it was
- * measured after the last block came. */
-uint64_t space_left_by(const struct node *node, const struct task *t, uint64_t walked)
-{
-	const uint64_t grown =
-		node->used_bytes > t->used_before ? node->used_bytes - t->used_before : 0;
-
-	return node->used_at > t->grown_at && t->left_bytes + grown < walked ? t->left_bytes + grown
-									     : walked;
-}
-
 /* The owner's entry in the next report, or NULL if there can be none. */
 static struct leftover *leftover_of(struct node *node, struct slice owner)
 {
@@ -146,19 +134,17 @@ static struct leftover *leftover_of(struct node *node, struct slice owner)
 	return &node->leftovers[node->n_leftovers++];
 }
 
-void space_set_leftover(struct node *node, struct task *t, uint64_t bytes)
+void space_add_leftover(struct node *node, struct slice owner, int64_t bytes)
 {
-	struct leftover *entry = bytes != t->left_bytes ? leftover_of(node, t->owner) : NULL;
+	struct leftover *entry = leftover_of(node, owner);
 
-	if (!entry)
-		return;
-	entry->bytes = (int64_t)((uint64_t)entry->bytes + bytes - t->left_bytes);
-	t->left_bytes = bytes;
+	if (entry)
+		entry->bytes = (int64_t)((uint64_t)entry->bytes + (uint64_t)bytes);
 }
 
 void space_add_removed(struct node *node, const struct task *t)
 {
-	struct leftover *entry = t->copy.size > 0 ? leftover_of(node, t->owner) : NULL;
+	struct leftover *entry = t->copy.size > 0 ? leftover_of(node, t->order.owner) : NULL;
 
 	if (entry)
 		entry->removed += t->copy.size;
@@ -173,16 +159,15 @@ void space_clear_leftovers(struct node *node)
 	node->collected = false;
 }
 
-static void forget_leftover(void *ctx UNUSED, struct task *t)
+static void forget_leftover(void *node, struct task *t)
 {
-	t->left_bytes = 0;
-	t->furthest = (struct kubo_progress){ 0 };
+	task_tell(node, t, (struct task_event){ .kind = EVENT_COLLECTED });
 }
 
 void space_collected(struct node *node)
 {
+	journal_each(&node->journal, forget_leftover, node);
 	space_clear_leftovers(node);
-	journal_each(&node->journal, forget_leftover, NULL);
 	node->collected = node->news = true;
 	node->unpinned_bytes = 0;
 	if (node->disk_full)

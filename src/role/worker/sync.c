@@ -1,6 +1,5 @@
 /* sync.c -- reads a node's open copies from the store, for those whose assignment or report was lost. */
 #include "base/log.h"
-#include "model/lost_found.h"
 #include "planning/wanted.h"
 #include "role/worker/node.h"
 
@@ -14,12 +13,9 @@
 static void assign_listed(struct node *node, const struct bus_msg *msg)
 {
 	const int64_t now = node_wall_us(node), assigned_at = msg->copy.assigned_at;
-	struct task *t;
+	const bool has_waited = assigned_at > 0 && assigned_at < now;
 
-	node_assign(node, msg);
-	t = journal_find(&node->journal, msg->cid);
-	if (t && assigned_at > 0 && assigned_at < now)
-		t->waits_since = node_mono_us(node) - (now - assigned_at);
+	node_assign_since(node, msg, has_waited ? node_mono_us(node) - (now - assigned_at) : 0);
 }
 
 /* Retries are left out when the journal is half full, because planners remind of them (R10).  What was never
@@ -148,35 +144,23 @@ bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err)
 	return true;
 }
 
-/* Whether another request could change the outcome: it may bring origins, or allow a fetch at all. */
-static bool retry_depends_on_requests(const struct task *t)
+bool sync_read_requests(struct node *node, const struct task *task, struct bus_msg *out)
 {
-	if (!copy_backs_off(&t->copy))
-		return false;
-	return t->copy.failure == FAILURE_STALLED || owner_is_lost_found(t->owner);
-}
-
-void sync_refresh_requests(struct node *node, struct task *task)
-{
-	CLEANUP(arena_free) struct arena *mem = NULL;
 	struct worker *w = node->worker;
-	struct bus_msg msg;
 	struct err err;
 	bool found;
 
-	if (!retry_depends_on_requests(task) || node_mono_us(node) < w->refresh_paused_until)
-		return;
-	mem = arena_new();
-	if (!cluster_assignment(w->options.cluster, cid_slice(&task->cid), node->peer_no, mem, &msg,
-				&found, &err)) {
+	if (node_mono_us(node) < w->refresh_paused_until)
+		return false;
+	if (!cluster_assignment(w->options.cluster, cid_slice(&task->cid), node->peer_no, w->mem,
+				out, &found, &err)) {
 		if (!row_at_fault(&err))
 			w->refresh_paused_until = node_mono_us(node) + REFRESH_PAUSE_US;
 		log_err(LOG_WARN, &err, "cannot re-read the requests of a fetch before its retry");
-		return;
+		return false;
 	}
 	/* Without an owner no request is left, and the order to remove the copy follows. */
-	if (found && msg.copy.gen == task->copy.gen && msg.owner.len > 0)
-		task_set_requests(task, &msg);
+	return found && out->copy.gen == task->copy.gen && out->owner.len > 0;
 }
 
 bool sync_has_source(struct node *node, const struct task *task)

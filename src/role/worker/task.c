@@ -13,28 +13,18 @@ void journal_init(struct journal *j, uint64_t salt)
 	j->slots = xcalloc(j->n_slots, sizeof(*j->slots));
 }
 
-static struct slice keep(struct slice from)
+void task_order_free(const struct task_order *order)
 {
-	uint8_t *bytes = xmalloc(from.len + 1);
-
-	if (from.len > 0)
-		memcpy(bytes, from.ptr, from.len);
-	bytes[from.len] = '\0';
-	return SLICE_OF(bytes, from.len);
-}
-
-static void free_assigned(struct task *task)
-{
-	for (size_t i = 0; i < task->origins.n; i++)
-		xfree((void *)task->origins.at[i].ptr);
-	xfree(task->origins.at);
-	xfree((void *)task->owner.ptr);
+	for (size_t i = 0; i < order->origins.n; i++)
+		xfree((void *)order->origins.at[i].ptr);
+	xfree(order->origins.at);
+	xfree((void *)order->owner.ptr);
 }
 
 static void task_free(struct task *task)
 {
-	free_assigned(task);
-	xfree(task->hidden);
+	task_order_free(&task->order);
+	xfree(task->pin.hidden);
 	xfree((void *)task->copy.error.ptr);
 	xfree(task);
 }
@@ -159,57 +149,4 @@ void task_join_error(char out[TASK_ERROR_MAX + 1], const char *head, const char 
 			cause++;
 	}
 	(void)snprintf(out, TASK_ERROR_MAX + 1, "%s%s%s", head, gap, cause);
-}
-
-void task_set_error(struct task *task, struct slice text)
-{
-	uint8_t *old = (uint8_t *)(uintptr_t)task->copy.error.ptr;
-
-	if (text.len > TASK_ERROR_MAX)
-		text.len = TASK_ERROR_MAX;
-	task->copy.error = text.len > 0 ? keep(text) : (struct slice){ 0 };
-	xfree(old);
-}
-
-void task_assign(struct task *task, const struct bus_msg *msg)
-{
-	struct slice error = task->copy.error;
-	const bool is_newer = msg->copy.stamp >= task->copy.stamp;
-
-	/* The store may have missed reports of ours: keep the newer observed half. */
-	if (is_newer) {
-		task->copy = msg->copy;
-	} else {
-		struct copy mine = task->copy;
-
-		copy_merge(&mine, &msg->copy);
-		task->copy = mine;
-	}
-	task->copy.peer_no = msg->peer_no;
-	task->copy.size = copy_measured_size(&task->copy);
-	if (task->copy.state_gen != task->copy.gen)
-		task->copy.next_at = 0;
-	task->copy.error = error;
-	if (is_newer) /* the text of another check says nothing of this task */
-		task_set_error(task,
-			       copy_check(&msg->copy) == CHECK_NONE || copy_is_damaged(&msg->copy)
-				       ? msg->copy.error
-				       : (struct slice){ 0 });
-	if (task->partial.facts.state == PARTIAL_UNKNOWN)
-		task->partial.facts = copy_partial(&task->copy);
-	task->keeps_dag = task->doubts_mode = false;
-	task_set_requests(task, msg);
-}
-
-void task_set_requests(struct task *task, const struct bus_msg *msg)
-{
-	free_assigned(task);
-	task->owner = keep(msg->owner);
-	task->asked_at = msg->asked_at;
-	task->read_first = msg->read_first;
-	task->root.wanted = msg->root_first;
-	task->origins = (struct slice_list){ .at = xcalloc(msg->origins.n, sizeof(struct slice)),
-					     .n = msg->origins.n };
-	for (size_t i = 0; i < msg->origins.n; i++)
-		task->origins.at[i] = keep(msg->origins.at[i]);
 }

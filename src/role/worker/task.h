@@ -14,22 +14,90 @@
 
 #define TASK_ERROR_MAX 200
 
+/* moves.c has the moves between them. */
 enum task_step {
 	TASK_WAITING,    /* for its turn, a retry time or a grace */
-	TASK_PROBING,    /* pin/ls */
-	TASK_FETCHING,   /* pin/add */
-	TASK_SIZING,     /* block/stat or files/stat, if pin/add reported no size */
-	TASK_REMOVING,   /* pin/rm */
-	TASK_RESTORING,  /* pin/add of what our pin hid */
-	TASK_CONFIRMING, /* waiting for other workers to confirm their copies; no call runs */
-	TASK_REPAIRING,  /* dag/export of a damaged copy */
-	TASK_ANCHORING,  /* the steps of narrow.c */
-	TASK_NARROWING,
-	TASK_UNANCHORING,
-	TASK_READING_ROOT, /* the steps of widen.c */
-	TASK_SIZING_ROOT,
+	TASK_CONFIRMING, /* waiting for other workers to confirm their copies */
+	TASK_ENDED,
+	/* questions to the server */
+	TASK_SCREENING,   /* is the CID on the deny list? */
+	TASK_REFRESHING,  /* which requests want it now? */
+	TASK_ADMITTING,   /* do the quota and the node's room allow a fetch? */
+	TASK_READMITTING, /* the same, after a count */
+	TASK_IDENTIFYING, /* has a migration taken the pin over? */
+	TASK_CHECKING,    /* the pre-unpin check */
+	/* calls to Kubo */
+	TASK_PROBING,      /* pin/ls */
+	TASK_FETCHING,     /* pin/add */
+	TASK_SIZING,       /* block/stat or files/stat, if pin/add reported no size */
 	TASK_COUNTING,     /* dag/stat of an unfinished DAG: see partial.h */
 	TASK_JUDGING_WALK, /* the node's HashOnRead: see hash_trust.h */
+	TASK_REPAIRING,    /* dag/export of a copy that is damaged or must be read */
+	TASK_READING_ROOT, /* dag/export of the root block, before a direct pin becomes recursive */
+	TASK_SIZING_ROOT,
+	TASK_ANCHORING, /* pin/add and pin/rm, while a recursive pin becomes direct */
+	TASK_NARROWING,
+	TASK_UNANCHORING,
+	TASK_REMOVING,  /* pin/rm */
+	TASK_RESTORING, /* pin/add of what our pin hid */
+	TASK_STEPS
+};
+
+struct task_call {       /* cleared when its call to Kubo ends */
+	bool holds_slot; /* one of the node's max_fetches */
+	bool is_patient; /* a fetch that gave its slot away */
+	bool grows;      /* a fetch that had got something at the last look */
+	bool has_news; /* blocks or origins may have arrived that it has missed, so a stall is no failure */
+	bool is_obsolete; /* its outcome is discarded, and the task begins again */
+	bool is_cancelled;
+	int64_t started_at, grown_at, weigh_at; /* mono; the last is the next look */
+	struct kubo_progress progress;          /* at the last look */
+	uint64_t used_before, walked_before; /* by the node and by all its fetches, when it began */
+	uint64_t allowance;                  /* bytes; 0: it has not asked */
+	int64_t allowance_at;                /* mono */
+};
+
+struct task_attempt {  /* cleared by a failure or a new order */
+	bool to_judge; /* the deny list says something else of it than before: it is probed, without a slot, and judged then */
+	bool told_pinning;
+	bool root_checked;      /* the root block was read */
+	bool is_whole;          /* a count has found every block */
+	bool had_request;       /* a new request has prolonged its repair; further ones do not */
+	bool fetched;           /* its own pin/add has made the pin */
+	bool uploaded;          /* the pin is new, and was made by an upload */
+	bool walked;            /* the pin/add that has just made the pin has read every block */
+	bool checked;           /* its blocks were read after the fetch */
+	bool is_intact;         /* and all of them matched their hashes */
+	uint64_t fetched_bytes; /* the size of the DAG, if its own pin/add has reported that */
+};
+
+struct task_order {                  /* cleared by a new order */
+	struct slice owner;          /* heap */
+	struct slice_list origins;   /* heap */
+	int64_t asked_at;            /* when the newest request for it was made */
+	bool read_first, root_first; /* as in its assignment */
+	bool doubts_mode;            /* it ends without a report unless our pin is recursive */
+	bool keeps_dag;              /* the copy cannot be made direct */
+};
+
+/* The remaining groups describe the node, not the work, and last as long as the task. */
+
+struct task_pin {
+	enum kubo_type probed;    /* by the running or last probe */
+	uint64_t listings_before; /* of direct pins, when it was last queued or pinned anything */
+	bool is_there;            /* the last probe found a pin of the CID */
+	bool was_pinned;          /* the store counts it as pinned: report a loss at once */
+	bool lost;                /* the node was found to have lost it */
+	bool missing;             /* and it is neither restored nor marked as damaged */
+	bool rescue;   /* its blocks may be there: no collection before the next attempt */
+	bool untried;  /* the same, by copy_awaits_repin() */
+	bool repaired; /* its damage is gone */
+	char *hidden;  /* heap; the name of the user's direct pin that ours hides; NULL: none */
+	bool owed;     /* that pin is gone with ours: it is to be put back */
+	bool anchored; /* a temporary pin protects the root block */
+	uint64_t anchor_nonce;
+	bool holds_root; /* a pin protects the root block, although the order is not carried out yet */
+	uint64_t root_size; /* 0: not known */
 };
 
 struct task_partial { /* what all its fetches have found: see partial.h */
@@ -38,102 +106,51 @@ struct task_partial { /* what all its fetches have found: see partial.h */
 		shared_bytes; /* of those on the node, at least so many were there before the fetches */
 	uint64_t
 		block_bytes; /* the mean size of a block, where Kubo reports no bytes; 0: not known */
-	bool needs_count;    /* the last fetch may have stored much more than it has reported */
-	bool is_whole;       /* the count in this attempt has found every block */
-	bool mfs_refused;    /* the node's MFS does not take its root */
-	unsigned resume_round; /* the last one in which its limit was checked */
+	uint64_t left_bytes; /* that were counted as its owner's leftovers */
+	struct kubo_progress furthest;
+	bool needs_count;     /* the last fetch may have stored much more than it has reported */
+	bool mfs_refused;     /* the node's MFS does not take its root */
+	bool has_stood_still; /* one of its fetches got nothing for 10 s */
 };
 
-struct task_fetch {             /* its running or last pin/add: see limits.h */
+struct task_fetch { /* its running or last pin/add, until the next is admitted: see limits.h */
 	enum fetch_limit limit; /* that allows it only the blocks that the node has */
+	bool is_for_root;
 	struct kubo_progress seen;
-	int64_t seen_at;        /* mono */
-	uint64_t walked_before; /* by all fetches of its node, when it began */
-	uint64_t allowance;     /* bytes; 0: it has not asked */
-	int64_t allowance_at;   /* mono */
-	bool has_filled_disk;   /* perhaps before its first report */
-	bool is_stopped;        /* by a limit */
-	bool was_interrupted;   /* it was cancelled for another reason, while it received blocks */
-	bool has_delivery; /* a server has imported blocks meanwhile, so a stall is no failure */
+	int64_t seen_at;      /* mono */
+	bool has_filled_disk; /* perhaps before its first report */
+	bool is_stopped;      /* by a limit */
+	bool was_interrupted; /* it was cancelled for another reason, while it received blocks */
 };
 
-struct task_root {    /* the root block of a copy whose order is not carried out yet: see widen.c */
-	bool wanted;  /* `root_first` of the assignment */
-	bool held;    /* a pin protects it */
-	bool checked; /* it was read in this attempt */
-	bool fetching; /* the running fetch is only for the root */
-	uint64_t size; /* 0: not known */
-};
-
-struct task_repair {
-	bool has_news;    /* since its export began, blocks or origins may have arrived */
-	bool had_request; /* in this attempt; further requests do not prolong it */
-	uint64_t bytes;   /* read so far */
-	int64_t read_at;  /* mono; when `bytes` was last seen to grow */
-};
+/* Only machine.c writes such a member.  tools/lint/task_state.py compiles all other files with `const` here. */
+#ifndef TASK_STATE
+#define TASK_STATE
+#endif
 
 struct task {
+	struct cid cid;
+	TASK_STATE enum task_step step;
+	TASK_STATE struct copy
+		copy; /* the assignment, and the observed half as last reported; its error: heap */
+	TASK_STATE struct task_call call;
+	TASK_STATE struct task_attempt attempt;
+	TASK_STATE struct task_order order;
+	TASK_STATE struct task_pin pin;
+	TASK_STATE struct task_partial partial;
+	TASK_STATE struct task_fetch fetch;
+	TASK_STATE int64_t waits_since; /* mono; about when the copy was assigned */
+	TASK_STATE unsigned troubles;   /* calls in a row that broke off */
+
+	/* Its places in the worker's tables.  No decision of machine.c depends on them. */
 	struct task *next; /* in its hash slot */
 	struct turn_entry turn;
-	struct turn *among;       /* where it has its turns */
-	LIST_ENTRY(task) running; /* while a call runs */
-	struct cid cid;
-
-	/* the assignment, and the observed half as last reported */
-	struct copy copy;          /* its error: heap */
-	struct slice owner;        /* heap */
-	int64_t asked_at;          /* when the newest request for it was made */
-	struct slice_list origins; /* heap */
-
-	enum task_step step;
-	uint64_t op;              /* the running Kubo call; 0 = none */
-	int64_t waits_since;      /* mono; about when the copy was assigned */
-	int64_t started_at;       /* mono; of the fetch */
-	int64_t grown_at;         /* mono; when it was seen last that it had got something */
-	int64_t weigh_at;         /* mono; the next look */
-	enum kubo_type probed;    /* while PROBING */
-	uint64_t listings_before; /* of direct pins, when it was last queued or pinned anything */
-	struct kubo_progress progress;
-	bool holds_slot; /* one of the node's max_fetches */
-	bool patient;    /* a fetch that gave its slot away */
-	bool grows;      /* a fetch that had got something at the last look */
-	bool told_pinning;
-	unsigned troubles; /* calls in a row that broke off */
-	bool to_judge;     /* the deny list says something else of it than before: it is probed,
-			    * without a slot, and judged then */
-	struct task_repair repair;
-	bool renewed; /* the assignment changed while a call was running */
-	bool missing; /* the node has lost its pin; it is neither restored nor marked as damaged */
-	bool was_pinned;  /* the store counts it as pinned: report a loss at once */
-	bool lost;        /* the node was found to have lost the pin */
-	bool rescue;      /* its pin was lost, its blocks may be there: no collection before it was
-			    * tried */
-	bool has_pin;     /* its last probe found a pin of the CID */
-	bool untried;     /* see gc_count() */
-	char *hidden;     /* heap; the name of the user's direct pin that ours hides; NULL: none */
-	bool unpin_fails; /* it is a subject of JOB_UNPIN */
-	bool owed;        /* that pin is gone with ours: it is to be put back */
-	struct kubo_progress furthest; /* of all its fetches */
-	uint64_t used_before;          /* by the node, when its fetch began */
-	uint64_t left_bytes;           /* that were counted as its owner's leftovers */
-	bool damaged;                  /* see repair_count() */
-	bool repaired;                 /* its damage is gone */
-	bool checked;                  /* its blocks were read after the fetch */
-	bool is_intact;                /* and all of them matched their hashes */
-	bool read_first;               /* as in its assignment */
-	bool fetched;                  /* its own pin/add has made the pin */
-	bool walked;            /* the pin/add that has just made its pin has read every block */
-	bool has_stood_still;   /* one of its fetches got nothing for 10 s */
-	bool uploaded;          /* its pin is new, and was made by an upload */
-	uint64_t fetched_bytes; /* the size of the DAG, if its own pin/add has reported that */
-	uint64_t anchor_nonce;
-	bool anchored;    /* narrow.c has pinned its anchor */
-	bool doubts_mode; /* it ends without a report unless our pin is recursive */
-	bool keeps_dag;   /* the copy cannot be made direct */
-	struct task_root root;
-	struct task_partial partial;
-	struct task_fetch fetch;
+	struct turn *among;                /* where it has its turns */
+	LIST_ENTRY(task) running;          /* while a call runs */
+	uint64_t op;                       /* that call; 0 = none */
 	struct confirmation *confirmation; /* of a removal, for its current turn; see confirm.c */
+	unsigned resume_round;             /* the last one in which its limit was checked */
+	bool unpin_fails;                  /* it is a subject of JOB_UNPIN */
 };
 
 LIST_HEAD(task_list, task);
@@ -157,7 +174,21 @@ void journal_each(struct journal *j, void (*each)(void *ctx, struct task *task),
 /* Is it a fetch that gets something and runs without a slot, for what waited? */
 static inline bool task_has_lent(const struct task *t)
 {
-	return t->patient && t->grows;
+	return t->call.is_patient && t->call.grows;
+}
+
+/* Whether the copy is wanted, and waits for its repair. */
+static inline bool task_is_damaged(const struct task *t)
+{
+	return t->copy.desired && copy_is_damaged(&t->copy);
+}
+
+/* True if only its assignment asks for a read of its blocks, which then takes the slot of a fetch. */
+static inline bool task_reads_first(const struct task *t)
+{
+	if (task_is_damaged(t) || t->attempt.checked)
+		return false;
+	return t->order.read_first && t->copy.state != COPY_PINNED;
 }
 
 /* Did this very order fail, so that the next try waits for its time? */
@@ -191,12 +222,5 @@ static inline bool copy_doubts_sources(const struct copy *c)
  * system's error last.  Pure. */
 void task_join_error(char out[TASK_ERROR_MAX + 1], const char *head, const char *cause);
 
-/* Keeps at most TASK_ERROR_MAX bytes of what went wrong; empty: nothing did. */
-void task_set_error(struct task *task, struct slice text);
-
-/* Takes over an assignment whose generation is not older than the one known.  The back-off belongs
- * to the order that failed: a new one (a retry that was asked for, a removal) does not wait for
- * it, nor does it later, when something else is reported of it. */
-void task_assign(struct task *task, const struct bus_msg *msg);
-/* Takes over of an assignment what its requests tell: whose it is, since when, and origins. */
-void task_set_requests(struct task *task, const struct bus_msg *msg);
+/* Frees what the order points to. */
+void task_order_free(const struct task_order *order);

@@ -1,8 +1,6 @@
-/* unpin.c -- the steps of a task that removes a copy, and the pre-unpin check (rule R11). */
-#include "kubo/classify.h"
+/* unpin.c -- the pre-unpin check (rule R11), and the report of removals that keep failing. */
 #include "planning/wanted.h"
-#include "role/worker/carry.h"
-#include "role/worker/pin_name.h"
+#include "role/worker/node.h"
 
 static struct job_run job_of(const struct node *node, const struct task *t, char text[CID_TEXT_MAX])
 {
@@ -13,13 +11,10 @@ static struct job_run job_of(const struct node *node, const struct task *t, char
 					 !t->unpin_fails && t->copy.attempts >= JOB_FAILURES_MIN };
 }
 
-/* A tenant can pin and remove a CID that Kubo refuses to look up.  Such a copy takes no space. */
 void unpin_report_failure(struct node *node, struct task *t, const char *reason)
 {
 	char text[CID_TEXT_MAX];
 
-	if (t->step == TASK_PROBING && !copy_was_held(&t->copy))
-		return;
 	jobs_fail(node->worker->jobs, job_of(node, t, text), reason);
 	t->unpin_fails = true;
 }
@@ -39,7 +34,9 @@ static void retry_now(void *node, struct task *t)
 	    t->copy.failure == FAILURE_UNREACHABLE)
 		return;
 	if (t->copy.attempts >= JOB_FAILURES_MIN)
-		node_retry_at(node, t, node_mono_us(node));
+		task_tell(node, t,
+			  (struct task_event){ .kind = EVENT_RETRY_AT,
+					       .at_us = node_mono_us(node) });
 }
 
 void unpin_retry_stuck(struct node *node)
@@ -56,124 +53,21 @@ void unpin_clear_failure(struct node *node, struct task *t)
 	t->unpin_fails = false;
 }
 
-/* Our pin is gone.  The user's own that it hid, if any, comes back. */
-static bool removed(struct node *node, struct task *t, struct err *err)
-{
-	if (!t->owed)
-		return task_settle(node, t, COPY_UNPINNED, err);
-	return node_start(node, t, TASK_RESTORING,
-			  (struct kubo_op){ .kind = KUBO_PIN_ADD,
-					    .type = KUBO_DIRECT,
-					    .name = t->hidden,
-					    .stall_us = node->worker->policy.stall_us },
-			  err);
-}
+/* ---- the pre-unpin check ---- */
 
-/* Only a pin that Kubo has just listed is checked, so a refusal can report it as pinned. */
-void node_ask_to_remove(struct node *node, struct task *t, const struct kubo_pin *pin)
+void unpin_ask(struct node *node, const struct task *t)
 {
-	struct arena *mem = node->worker->mem;
-
-	if (node_owns_pin(node, pin))
-		task_hide_pin(t, pin_name_hidden(node->worker->pin_name, pin->name));
-	node->leaving = arena_grow(mem, node->leaving, node->n_leaving, &node->leaving_cap,
-				   sizeof(*node->leaving));
+	node->leaving = arena_grow(node->worker->mem, node->leaving, node->n_leaving,
+				   &node->leaving_cap, sizeof(*node->leaving));
 	node->leaving[node->n_leaving++] = t->cid;
 }
-
-static bool has_only_root(const struct task *t)
-{
-	return t->probed == KUBO_DIRECT && t->copy.mode != PIN_DIRECT &&
-	       cid_codec(&t->cid) != CODEC_RAW;
-}
-
-static bool size_is_of_other_mode(const struct task *t)
-{
-	if (copy_stated_holding(&t->copy) == HOLDS_ROOT)
-		return task_probed_holding(t) == HOLDS_DAG;
-	return has_only_root(t);
-}
-
-static bool remove_pin(struct node *node, struct task *t, bool wanted, struct err *err)
-{
-	if (wanted) { /* the report makes a planner decide again (R9) */
-		if (has_only_root(t) && !copy_is_damaged(&t->copy))
-			task_set_error(t, SLICE_LIT(ONLY_ROOT_TEXT));
-		else if (slice_starts_with(t->copy.error, ONLY_ROOT_TEXT))
-			task_set_error(t, (struct slice){ 0 });
-		if (size_is_of_other_mode(t))
-			t->copy.size = 0;
-		copy_set_holding(&t->copy, task_probed_holding(t));
-		if (!node_report(node, t, COPY_PINNED, err))
-			return false;
-		measure_survivor(node, &t->cid, &t->copy);
-		node_forget(node, t);
-		return true;
-	}
-	measure_drop(node, cid_slice(&t->cid));
-	/* It is set before the call, because a new order may arrive before the answer. */
-	t->owed = t->hidden != NULL;
-	return node_start(node, t, TASK_REMOVING, (struct kubo_op){ .kind = KUBO_PIN_RM }, err);
-}
-
-bool unpin_probed(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
-{
-	bool there = done->outcome == KUBO_OK;
-	bool owned =
-		there && (node_owns_pin(node, &done->pin) || node->worker->policy.take_adopted);
-
-	if (there && !owned &&
-	    !cluster_owns_pin(node->worker->options.cluster, cid_slice(&t->cid),
-			      slice_str(node->peer_id), slice_str(done->pin.name), &owned, err))
-		return false;
-	if (there && !owned) {
-		t->copy.adopted = true;
-		return task_settle(node, t, COPY_UNPINNED, err);
-	}
-	/* pin/rm would take a direct pin too: whose is it? */
-	if (done->outcome == KUBO_NOT_PINNED && t->probed == KUBO_RECURSIVE)
-		return task_probe(node, t, KUBO_DIRECT, err);
-	/* This cancels a fetch, which may still end.  With the size of an earlier pin, the inventory check
-	 * would take that for a new pin. */
-	if (done->outcome == KUBO_NOT_PINNED && t->copy.state == COPY_PINNING)
-		t->copy.size = 0;
-	if (done->outcome == KUBO_NOT_PINNED) /* what a user pins now is not ours to remove */
-		return removed(node, t, err);
-	if (!there && kubo_is_blocked(done->text) && !copy_was_held(&t->copy))
-		return removed(node, t, err); /* the same deny list has refused its fetch */
-	if (!there)
-		return node_fail_call(node, t, done, err);
-	node_ask_to_remove(node, t, &done->pin);
-	return true;
-}
-
-bool unpin_removed(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
-{
-	if (done->outcome != KUBO_OK && done->outcome != KUBO_NOT_PINNED)
-		return node_fail_call(node, t, done, err);
-	if (done->outcome == KUBO_OK)
-		space_add_removed(node, t);
-	return removed(node, t, err);
-}
-
-bool unpin_restored(struct node *node, struct task *t, const struct kubo_done *done,
-		    struct err *err)
-{
-	if (done->outcome == KUBO_OK || done->outcome == KUBO_ALREADY_PINNED)
-		return task_settle(node, t, COPY_UNPINNED, err);
-	return node_fail_call(node, t, done, err); /* comes back here */
-}
-
-/* ---- the pre-unpin check ---- */
 
 /* NULL: its order has changed since. */
 static struct task *leaving(const struct node *node, const struct cid *cid)
 {
 	struct task *t = journal_find(&node->journal, cid_slice(cid));
 
-	if (!t || t->turn.place != TURN_RUNNING)
-		return NULL;
-	return !t->op && t->step != TASK_CONFIRMING ? t : NULL;
+	return t && t->step == TASK_CHECKING ? t : NULL;
 }
 
 /* A removal asks for confirmations once in a turn.  If they do not suffice, the copy is reported
@@ -181,17 +75,21 @@ static struct task *leaving(const struct node *node, const struct cid *cid)
 static bool follow_verdict(struct node *node, struct task *t, const struct unpin_check *check,
 			   struct err *err)
 {
+	struct task_event event = { .kind = EVENT_CHECKED, .yes = check->verdict == UNPIN_REMOVE };
 	struct witness sole;
 
 	if (check->narrows)
-		return narrow_decided(node, t, check->verdict == UNPIN_REMOVE, err);
+		return task_send(node, t, event, err);
 	if (check->verdict == UNPIN_CONFIRM && !t->confirmation)
 		return confirm_begin(node, t, check->witnesses, check->n_witnesses, err);
 	if (check->verdict == UNPIN_REMOVE && confirm_lacks_read(t, check, &sole)) {
 		confirm_drop(t);
 		return confirm_begin(node, t, &sole, 1, err);
 	}
-	return remove_pin(node, t, check->verdict != UNPIN_REMOVE || confirm_expired(node, t), err);
+	event.yes &= !confirm_expired(node, t);
+	if (event.yes)
+		measure_drop(node, cid_slice(&t->cid));
+	return task_send(node, t, event, err);
 }
 
 static bool check_batch(struct node *node, const struct cid *cids, size_t n, struct err *err)
@@ -250,7 +148,11 @@ bool node_look_last(struct node *node, struct err *err)
 		struct task *t = leaving(node, &cids[i]);
 
 		if (t)
-			node_put_back(node, t);
+			task_tell(node, t,
+				  (struct task_event){ .kind = EVENT_RETRY_AT,
+						       .at_us =
+							       node_mono_us(node) +
+							       node->worker->policy.retry.min_us });
 	}
 	return ok;
 }

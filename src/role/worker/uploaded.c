@@ -77,7 +77,8 @@ static void take_due(struct node *node, struct uploaded_list *due, int64_t *due_
 
 		next = LIST_NEXT(u, link);
 		if (task && u->pinned) {
-			node_see_delivery(node, task, true);
+			task_tell(node, task,
+				  (struct task_event){ .kind = EVENT_IMPORTED, .yes = true });
 			*due_us = now;
 			u->pinned = false;
 		}

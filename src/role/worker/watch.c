@@ -3,38 +3,9 @@
 #include "planning/deferring.h"
 #include "role/worker/node.h"
 
-#define TELL_US         (300 * US_PER_MS) /* a fetch that lasts so long is reported as running */
-#define LATE_TELL_US    (2 * US_PER_MIN)  /* the same, after a long wait */
-#define RESTART_US      (10 * US_PER_S)
-#define REPAIR_STILL_US US_PER_S
-#define LONG_WAIT_US    (DEFER_ASSIGNED_US * 2 / 3) /* a report may then miss the short path */
-
-static void move(struct node *node, struct task *t, bool patient)
-{
-	if (patient == t->patient)
-		return;
-	t->patient = patient;
-	t->holds_slot = !patient;
-	node->n_fetching += patient ? -1 : 1;
-	node->n_patient += patient ? 1 : -1;
-}
-
-/* Moves a fetch that got nothing lately out of the slots, and one that gets something again into
- * them.  One that has lent its slot stays outside as long as it goes on. */
-static void weigh(struct node *node, struct task *t, int64_t now)
-{
-	uint64_t had = t->progress.nodes;
-	bool grows;
-
-	if (!kubo_progress(node->worker->options.kubo, t->op, &t->progress))
-		return;
-	grows = t->progress.nodes != had;
-	if (grows)
-		t->grown_at = now;
-	if (grows != t->grows)
-		move(node, t, !grows);
-	t->grows = grows;
-}
+#define TELL_US      (300 * US_PER_MS) /* a fetch that lasts so long is reported as running */
+#define LATE_TELL_US (2 * US_PER_MIN)  /* the same, after a long wait */
+#define LONG_WAIT_US (DEFER_ASSIGNED_US * 2 / 3) /* a report may then miss the short path */
 
 /* The fetch that has run for longest of those with a slot; NULL: none has one, or as many have lent
  * theirs as may. */
@@ -48,7 +19,7 @@ static struct task *next_to_lend(const struct node *node)
 		if (t->step != TASK_FETCHING)
 			continue;
 		lent += task_has_lent(t);
-		if (t->holds_slot && (!first || t->started_at < first->started_at))
+		if (t->call.holds_slot && (!first || t->call.started_at < first->call.started_at))
 			first = t;
 	}
 	return lent < node->worker->policy.max_patient ? first : NULL;
@@ -60,90 +31,74 @@ static void lend_slots(struct node *node)
 	struct task *t;
 
 	while (node_is_held_up(node) && (t = next_to_lend(node)))
-		move(node, t, true);
+		task_tell(node, t, (struct task_event){ .kind = EVENT_LEND });
 }
 
 /* On a cluster, a report for a copy that has waited costs about as much as a new pin.  So most first fetches
  * of a backlog are reported only when they end.  A worker that never polls has an embedded store. */
 static int64_t report_delay(const struct node *node, const struct task *t)
 {
-	const bool waited_long = t->started_at - t->waits_since >= LONG_WAIT_US;
+	const bool waited_long = t->call.started_at - t->waits_since >= LONG_WAIT_US;
 	const bool may_be_cluster = node->worker->policy.resync_us != 0;
 
 	return waited_long && may_be_cluster && t->copy.stamp == 0 ? LATE_TELL_US : TELL_US;
 }
 
 /* Bitswap sometimes loses a request between our own nodes, and a new session repeats it. */
-static void restart_if_still(struct node *node, struct task *t, int64_t now)
+static bool weigh(struct node *node, struct task *t, struct err *err)
 {
-	if (t->has_stood_still || now - t->grown_at < RESTART_US)
-		return;
-	t->has_stood_still = true;
-	if (!sync_has_source(node, t))
-		return;
-	t->renewed = true; /* no failure of its own */
-	kubo_cancel(node->worker->options.kubo, t->op);
+	const bool grew = t->call.grows, had_stood_still = t->partial.has_stood_still;
+	struct task_event event = { .kind = EVENT_WEIGHED };
+
+	event.yes = kubo_progress(node->worker->options.kubo, t->op, &event.progress);
+	task_tell(node, t, event);
+	if (!had_stood_still && t->partial.has_stood_still && sync_has_source(node, t))
+		task_tell(node, t, (struct task_event){ .kind = EVENT_CANCEL, .restarts = true });
+	return !grew || t->call.grows || empty_block_offer(node, t, err);
 }
 
 /* Its owner can read an upload from the first report on, so a long read-back does not hold that up. */
 static bool watch_read_back(struct node *node, struct task *t, int64_t now, int64_t *due_us,
 			    struct err *err)
 {
-	const int64_t tell_at = t->started_at + TELL_US;
+	const int64_t tell_at = t->call.started_at + TELL_US;
 
-	if (t->told_pinning || !repair_reads_first(t))
+	if (t->attempt.told_pinning || !task_reads_first(t))
 		return true;
 	if (now < tell_at) {
 		*due_us = tell_at < *due_us ? tell_at : *due_us;
 		return true;
 	}
-	t->told_pinning = true;
-	return node_report(node, t, COPY_PINNING, err);
+	return task_send(node, t, (struct task_event){ .kind = EVENT_LASTS }, err);
 }
 
-/* Restarts a repair that waits for a block which may have been imported.  It then reads everything
- * again, so it first stands still for as long as it has read. */
 static void watch_repair(struct node *node, struct task *t, int64_t now, int64_t *due_us)
 {
-	struct task_repair *r = &t->repair;
-	struct kubo_progress progress;
+	struct task_event event = { .kind = EVENT_PROGRESS };
 
-	if (!t->damaged || !kubo_progress(node->worker->options.kubo, t->op, &progress))
+	if (!task_is_damaged(t) ||
+	    !kubo_progress(node->worker->options.kubo, t->op, &event.progress))
 		return;
-	if (progress.bytes != r->bytes)
-		r->read_at = now;
-	r->bytes = progress.bytes;
-	if (now + REPAIR_STILL_US < *due_us)
+	task_tell(node, t, event);
+	if (t->call.is_cancelled)
+		*due_us = now;
+	else if (now + REPAIR_STILL_US < *due_us)
 		*due_us = now + REPAIR_STILL_US;
-	if (!r->has_news || now - r->read_at < REPAIR_STILL_US + (r->read_at - t->started_at))
-		return;
-	t->renewed = true; /* no failure of its own */
-	kubo_cancel(node->worker->options.kubo, t->op);
-	*due_us = now;
 }
 
 /* Looks at one fetch; *next: when to look again. */
 static bool watch(struct node *node, struct task *t, int64_t now, int64_t *next, struct err *err)
 {
-	int64_t patience = node->worker->policy.patience_us;
-	int64_t tell_at = t->started_at + report_delay(node, t);
+	int64_t tell_at = t->call.started_at + report_delay(node, t);
 
-	if (!t->told_pinning && now >= tell_at) { /* what is done at once is reported once */
-		t->told_pinning = true;
-		if (!node_report(node, t, COPY_PINNING, err))
-			return false;
-	}
-	if (t->weigh_at <= now) {
-		const bool grew = t->grows;
-
-		weigh(node, t, now);
-		t->weigh_at = now + patience;
-		restart_if_still(node, t, now);
-		if (grew && !t->grows && !empty_block_offer(node, t, err))
-			return false;
-	}
-	*next = t->weigh_at;
-	if (!t->told_pinning && tell_at < *next)
+	/* What is done at once is reported once. */
+	if (!t->attempt.told_pinning && now >= tell_at &&
+	    !task_send(node, t, (struct task_event){ .kind = EVENT_LASTS }, err))
+		return false;
+	if (t->call.weigh_at <= now && !weigh(node, t, err))
+		return false;
+	*next = t->call.weigh_at;
+	if (!t->attempt.told_pinning && tell_at < *next)
 		*next = tell_at;
 	return true;
 }
@@ -153,7 +108,7 @@ static bool watch(struct node *node, struct task *t, int64_t now, int64_t *next,
 static int64_t waited(const struct task *t, int64_t now)
 {
 	unsigned tries = t->copy.attempts;
-	int64_t waited_us = now - t->grown_at;
+	int64_t waited_us = now - t->call.grown_at;
 
 	/* by the highest power of 2 that divides the tries before */
 	return tries > 0 ? waited_us / (tries & -tries) : waited_us;
@@ -177,7 +132,7 @@ static struct task *first_to_go(const struct node *node, int64_t now)
 
 	LIST_FOREACH(t, &node->running, running)
 	{
-		if (t->step != TASK_FETCHING || !t->patient || t->grows)
+		if (t->step != TASK_FETCHING || !t->call.is_patient || t->call.grows)
 			continue;
 		if (!first || goes_before(t, first, now))
 			first = t;
@@ -207,7 +162,7 @@ bool node_watch(struct node *node, int64_t *due_us, struct err *err)
 	lend_slots(node);
 	t = node->n_patient > policy->max_patient ? first_to_go(node, now) : NULL;
 	if (t) {
-		kubo_cancel(node->worker->options.kubo, t->op);
+		task_tell(node, t, (struct task_event){ .kind = EVENT_CANCEL });
 		due = now;
 	}
 	*due_us = due;
@@ -216,7 +171,7 @@ bool node_watch(struct node *node, int64_t *due_us, struct err *err)
 
 static bool has_blocks(const struct node *node, const struct task *t)
 {
-	struct kubo_progress now = t->progress;
+	struct kubo_progress now = t->call.progress;
 
 	return now.nodes > 0 ||
 	       (kubo_progress(node->worker->options.kubo, t->op, &now) && now.nodes > 0);
@@ -228,7 +183,7 @@ bool node_is_trying(const struct node *node)
 
 	LIST_FOREACH(t, &node->running, running)
 	{
-		if (t->holds_slot && (t->step != TASK_FETCHING || !has_blocks(node, t)))
+		if (t->call.holds_slot && (t->step != TASK_FETCHING || !has_blocks(node, t)))
 			return true;
 	}
 	return false;
@@ -244,9 +199,10 @@ void node_break_off(struct node *node, bool all)
 			continue;
 		if (!all && (t->copy.attempts == 0 ? has_blocks(node, t) : partial_is_growing(t)))
 			continue;
-		t->renewed = true; /* no failure of its own */
-		t->fetch.is_stopped |= node->disk_full;
-		kubo_cancel(node->worker->options.kubo, t->op);
+		task_tell(node, t,
+			  (struct task_event){ .kind = EVENT_CANCEL,
+					       .restarts = true,
+					       .is_stopped = node->disk_full });
 	}
 }
 
@@ -259,13 +215,13 @@ void node_show_fetches(struct node *node)
 	{
 		if (t->step != TASK_FETCHING)
 			continue;
-		if (!t->told_pinning && report_delay(node, t) != LATE_TELL_US)
+		if (!t->attempt.told_pinning && report_delay(node, t) != LATE_TELL_US)
 			continue;
 		if (w->n_fetches == w->fetches_cap) {
 			w->fetches_cap = w->fetches_cap ? 2 * w->fetches_cap : 32;
 			w->fetches = xrealloc(w->fetches, w->fetches_cap * sizeof(w->fetches[0]));
 		}
 		w->fetches[w->n_fetches++] =
-			(struct worker_fetch){ node->peer_no, t->cid, t->progress };
+			(struct worker_fetch){ node->peer_no, t->cid, t->call.progress };
 	}
 }

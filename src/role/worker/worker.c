@@ -23,7 +23,9 @@ static void advanced(void *ctx, struct kubo_progress progress)
 	if (call->orphan || !call->task || call->task->step != TASK_FETCHING)
 		return;
 	limits_advance(call->node, call->task, progress);
-	if (call->task->fetch.seen_at - call->task->started_at > QUICK_FETCH_US)
+	task_tell(call->node, call->task,
+		  (struct task_event){ .kind = EVENT_PROGRESS, .progress = progress });
+	if (call->task->fetch.seen_at - call->task->call.started_at > QUICK_FETCH_US)
 		kubo_wake(call->node->worker->options.kubo);
 }
 
@@ -111,7 +113,6 @@ static bool add_node(struct worker *w, const struct worker_node_options *options
 	*node = (struct node){ .worker = w, .options = *options, .index = index };
 	LIST_INIT(&node->running);
 	journal_init(&node->journal, rand_u64(node->worker->options.rand));
-	journal_init(&node->unmeasured, node->journal.salt);
 	turn_init(&node->turn, owner_bound, w->bounds);
 	turn_init(&node->removals, NULL, NULL);
 	read_queue_init(&node->scrub.queue, node->journal.salt);
@@ -449,7 +450,6 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(take_assignments(node, &more_msgs, &why), &ok, err, &why);
 	expect(sync_step(node, due_us, &more_sync, &why), &ok, err, &why);
 	sooner(due_us, node_judge_tasks(node));
-	known_sizes_step(node);
 	expect(hash_trust_step(node, &why), &ok, err, &why);
 	expect(uploaded_step(node, due_us, &why), &ok, err, &why);
 	verify_step(node);

@@ -342,7 +342,7 @@ static void what_is_denied_and_allowed_in_one_breath_has_not_failed(void **state
 	id = roles_pin(r, "ada", 1, NULL);
 	roles_run(r, US_PER_S);
 	deny(r, 1, "");
-	while (!journal_find(&r->worker->nodes[0]->journal, roles_cid(r, 1))->to_judge) {
+	while (!journal_find(&r->worker->nodes[0]->journal, roles_cid(r, 1))->attempt.to_judge) {
 		r->now += US_PER_MS;
 		assert_true(worker_step(r->worker, r->now, &due, &err));
 	}
@@ -372,13 +372,13 @@ static void what_had_failed_before_that_breath_waits_for_its_next_try(void **sta
 		 was.next_at < r->now + 20 * US_PER_S);
 	deny(r, 1, "");
 	task = journal_find(&r->worker->nodes[0]->journal, roles_cid(r, 1));
-	while (!task->to_judge) {
+	while (!task->attempt.to_judge) {
 		r->now += US_PER_MS;
 		assert_true(worker_step(r->worker, r->now, &due, &err));
 	}
 	allow(r, 1);
 	roles_run(r, 2 * US_PER_S);
-	assert_false(task->to_judge);
+	assert_false(task->attempt.to_judge);
 	is = roles_copy(r, 1, PEER);
 	assert_int_equal(is.state, COPY_ERROR);
 	assert_int_equal(is.attempts, was.attempts);
@@ -456,7 +456,7 @@ static void a_list_that_keeps_changing_is_held_against_the_whole_journal(void **
 		assert_true(worker_step(r->worker, r->now, &due, &err));
 	}
 	for (unsigned i = 0; i < MANY; i += 100)
-		assert_true(journal_find(j, roles_cid(r, i))->to_judge ||
+		assert_true(journal_find(j, roles_cid(r, i))->attempt.to_judge ||
 			    journal_find(j, roles_cid(r, i))->copy.failure == FAILURE_DENIED);
 }
 

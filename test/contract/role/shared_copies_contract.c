@@ -150,7 +150,7 @@ static void the_fetch_of_a_dag_belongs_to_an_owner_that_wants_it(void **state UN
 	roles_pin(r, "bob", 1, NULL);
 	roles_run(r, US_PER_MIN);
 	assert_true(slice_eq_str(
-		journal_find(&r->worker->nodes[0]->journal, roles_cid(r, 1))->owner, "bob"));
+		journal_find(&r->worker->nodes[0]->journal, roles_cid(r, 1))->order.owner, "bob"));
 }
 
 static unsigned whole_copies(struct roles *r)
