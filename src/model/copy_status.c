@@ -254,6 +254,11 @@ struct copy_use copy_use(const struct copy *copy, struct copy_need need)
 	return use;
 }
 
+bool copy_hides_dag(const struct copy *c)
+{
+	return c->mode == PIN_DIRECT && copy_settled(c) && copy_stated_holding(c) == HOLDS_DAG;
+}
+
 /* ---- encoding ---- */
 
 enum copy_reason copy_reason_to_store(const struct copy *before, enum copy_reason reason)

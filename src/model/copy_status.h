@@ -163,6 +163,9 @@ bool copy_is_narrowing(const struct copy *copy);
 /* Its removal was refused, and its worker has seen a pin of the whole DAG, whatever the order's mode is. */
 bool copy_survives_as_dag(const struct copy *copy);
 
+/* Whether its worker has answered a direct order with a recursive pin, which it could not reduce. */
+bool copy_hides_dag(const struct copy *copy);
+
 /* The mode of the pin behind a report that answers no known order.  In doubt it is recursive. */
 enum pin_mode copy_found_mode(const struct copy *copy);
 

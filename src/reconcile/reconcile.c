@@ -561,7 +561,9 @@ static void let_go(struct step *s, const struct spot *spot)
  * would stay after that request. */
 static bool held_in_other_mode(const struct step *s, const struct copy *c)
 {
-	return is_too_wide(s, c) || (c->mode < s->mode && c->reason == REASON_CHANGED);
+	if (c->mode < s->mode)
+		return c->reason == REASON_CHANGED || copy_hides_dag(c);
+	return is_too_wide(s, c);
 }
 
 /* A stray that a request may need for long gets a record, so that it is measured and charged (R14). */
