@@ -48,6 +48,7 @@ static const struct kind {
 			    .to_cid = true,
 			    .limits = { .stall_us = 2 * US_PER_MIN } },
 	[KUBO_FILES_RM] = { .name = "files/rm", .limits = { .timeout_us = US_PER_MIN } },
+	[KUBO_BLOCK_RM] = { .name = "block/rm", .cid = true, .limits = { .timeout_us = US_PER_H } },
 	[KUBO_HASH_ON_READ] = { .name = "config", .limits = { .timeout_us = 10 * US_PER_S } },
 	[KUBO_PROCESS] = { .name = "debug/vars", .limits = { .timeout_us = 10 * US_PER_S } },
 	[KUBO_SELF_TEST] = { .name = "self-test",

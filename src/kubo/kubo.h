@@ -69,6 +69,7 @@ enum kubo_kind {
 	KUBO_BLOCK_PUT, /* name: stores a test block that is derived from it; NULL: the empty block */
 	KUBO_FILES_CP, /* cid, name: makes an MFS entry with that path, and its parents; offline */
 	KUBO_FILES_RM, /* name: removes the MFS entry or directory with that path, if it exists */
+	KUBO_BLOCK_RM, /* cid: deletes that block unless a pin holds it: done.found if it has */
 	KUBO_DAG_FIND, /* cid, to_cid: whether a local block of that DAG links to the other CID: done.found */
 	KUBO_SELF_TEST, /* test, nonce, the cid and name of its pin, and the node's peer id as addr: see self_tests.h */
 	KUBO_HASH_ON_READ, /* whether its configuration file has Datastore.HashOnRead: done.is_set */
@@ -189,7 +190,7 @@ struct kubo_done {
 		};
 		bool is_set;                   /* HASH_ON_READ */
 		struct kubo_process process;   /* PROCESS */
-		bool found;                    /* DAG_FIND, also when it failed later */
+		bool found;                    /* BLOCK_RM; DAG_FIND, also when it failed later */
 		struct kubo_verified verified; /* REPO_VERIFY */
 		struct kubo_check check;       /* DAG_EXPORT, also when it failed */
 		struct {                       /* PIN_LIST: 0 to KUBO_LIST_MAX pins */

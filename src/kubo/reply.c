@@ -323,6 +323,14 @@ static bool read_no_line(struct reply *r UNUSED, const json_t *obj UNUSED)
 	return false;
 }
 
+/* Kubo names a pin that holds the block in this line, with status 200. */
+static bool read_block_rm(struct reply *r, const json_t *obj)
+{
+	r->done->found = !*text_of(obj, "Error");
+	r->complete = true;
+	return json_is_string(json_object_get(obj, "Hash"));
+}
+
 static bool (*const read_kind[KUBO_N_KINDS])(struct reply *, const json_t *) = {
 	[KUBO_ID] = read_id,
 	[KUBO_VERSION] = read_version,
@@ -342,6 +350,7 @@ static bool (*const read_kind[KUBO_N_KINDS])(struct reply *, const json_t *) = {
 	[KUBO_BLOCK_PUT] = read_block_stat,
 	[KUBO_FILES_CP] = read_no_line,
 	[KUBO_FILES_RM] = read_no_line,
+	[KUBO_BLOCK_RM] = read_block_rm,
 	[KUBO_DAG_FIND] = read_no_line,
 	[KUBO_SELF_TEST] = read_no_line,
 	[KUBO_HASH_ON_READ] = read_flag,

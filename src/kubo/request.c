@@ -165,6 +165,9 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 	case KUBO_FILES_RM:
 		add_arg(url, "files/rm?offline=true&force=true&arg=", op->name);
 		return;
+	case KUBO_BLOCK_RM:
+		add_arg(url, "block/rm?offline=true&arg=", op->cid);
+		return;
 	case KUBO_DAG_FIND: /* `files stat --with-local` would follow repeated links without end */
 		add_arg(url,
 			"dag/export?progress=false&offline=true&local-only=true&arg=", op->cid);

@@ -536,6 +536,7 @@ static void (*const run_kind[KUBO_N_KINDS])(struct call *, int64_t) = {
 	[KUBO_BLOCK_PUT] = run_block_put,
 	[KUBO_FILES_CP] = run_files_cp,
 	[KUBO_FILES_RM] = run_files_rm,
+	[KUBO_BLOCK_RM] = answer_ok,
 	[KUBO_DAG_FIND] = answer_ok,
 	[KUBO_SELF_TEST] = answer_ok,
 	[KUBO_HASH_ON_READ] = refuse_unknown,

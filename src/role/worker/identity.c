@@ -452,6 +452,10 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		return inventory_take(node, done, err);
 	if (done->kind == KUBO_DAG_STAT || done->kind == KUBO_BLOCK_STAT)
 		return measure_done(node, done, err);
+	if (done->id == node->protection.op) {
+		protect_done(node, done);
+		return true;
+	}
 	if (done->kind == KUBO_DAG_EXPORT || done->kind == KUBO_PIN_LS)
 		return scrub_done(node, done, err);
 	if (done->kind == KUBO_REPO_VERIFY) {
@@ -479,10 +483,6 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		if (done->id == node->gc.op)
 			return gc_done(node, done, err);
 		node->repo_op = 0;
-		return true;
-	}
-	if (done->id == node->protection.op) {
-		protect_done(node, done);
 		return true;
 	}
 	if (done->kind == KUBO_SWARM_CONNECT) {

@@ -11,6 +11,7 @@
 
 #define PAGE           256
 #define CLEAR_RETRY_US US_PER_MIN
+#define DROPS_MAX      20 /* corrupt blocks in one collection; each costs a run */
 
 bool protect_has_mfs(const struct node *node)
 {
@@ -182,10 +183,25 @@ static void end_search(struct protection *p)
 			       block);
 }
 
+static bool examine_suspect(struct node *node, struct err *err)
+{
+	struct protection *p = &node->protection;
+	char text[CID_TEXT_MAX];
+
+	scrub_target(&p->suspect, PIN_DIRECT, text);
+	return node_call(node, NULL,
+			 (struct kubo_op){ .kind = p->is_suspect_corrupt ? KUBO_BLOCK_RM
+									 : KUBO_DAG_EXPORT,
+					   .cid = text },
+			 &p->op, err);
+}
+
 static bool write_next(struct node *node, struct err *err)
 {
 	struct protection *p = &node->protection;
 
+	if (p->suspect.len > 0)
+		return examine_suspect(node, err);
 	for (; p->next < p->n; p->next++) {
 		struct unfinished *entry = &p->list[p->next];
 
@@ -273,6 +289,26 @@ static void after_search(struct protection *p, bool found)
 		p->next++;
 }
 
+static void after_examining(struct node *node, const struct kubo_done *done)
+{
+	struct protection *p = &node->protection;
+	char text[CID_TEXT_MAX];
+
+	p->is_suspect_corrupt = done->kind == KUBO_DAG_EXPORT && done->outcome == KUBO_CORRUPT;
+	if (p->is_suspect_corrupt)
+		return;
+	cid_text(&p->suspect, 0, text);
+	if (done->kind == KUBO_BLOCK_RM && done->outcome == KUBO_OK && done->found) {
+		log_warn("node %u has deleted the corrupt block %s of unfinished content",
+			 node->peer_no, text);
+		p->n_dropped++;
+		scrub_note_corrupt(node, true);
+	} else if (unfinished_blame(p->list, p->n) == 0) {
+		p->sought = p->suspect;
+	}
+	p->suspect.len = 0;
+}
+
 void protect_done(struct node *node, const struct kubo_done *done)
 {
 	struct protection *p = &node->protection;
@@ -282,6 +318,8 @@ void protect_done(struct node *node, const struct kubo_done *done)
 		after_clearing(node, done);
 	else if (p->next == p->n) /* it was reset meanwhile */
 		return;
+	else if (p->suspect.len > 0)
+		after_examining(node, done);
 	else if (done->kind == KUBO_DAG_FIND)
 		after_search(p, done->found);
 	else if (done->kind == KUBO_FILES_CP)
@@ -323,15 +361,19 @@ bool protect_drop_undecodable(struct node *node, const char *block)
 {
 	struct protection *p = &node->protection;
 	bool any_entry = false;
+	struct cid cid;
 
 	refresh(node);
-	if (unfinished_blame(p->list, p->n) > 0)
-		return true;
 	for (size_t i = 0; i < p->n; i++)
 		any_entry |= p->list[i].has_entry;
 	p->is_sought_found = false;
-	return any_entry && block &&
-	       cid_parse(slice_str(block), &p->sought, NULL, &(struct err){ 0 });
+	if (!any_entry || !block || !cid_parse(slice_str(block), &cid, NULL, &(struct err){ 0 }))
+		return unfinished_blame(p->list, p->n) > 0;
+	if (p->n_dropped < DROPS_MAX)
+		p->suspect = cid;
+	else if (unfinished_blame(p->list, p->n) == 0)
+		p->sought = cid;
+	return true;
 }
 
 bool protect_give_way(struct node *node, uint64_t bytes)

@@ -28,6 +28,10 @@ struct protection {
 	struct cid
 		sought; /* an undecodable block whose entries are being looked for; may be empty */
 	bool is_sought_found;
+	struct cid
+		suspect; /* the block that has failed the last run, until it is read; may be empty */
+	bool is_suspect_corrupt;
+	unsigned n_dropped;
 	struct cid after;               /* the position in the node's open copies */
 	char error[TASK_ERROR_MAX + 1]; /* not empty: why the collection cannot run now */
 };
@@ -47,8 +51,8 @@ void protect_done(struct node *node, const struct kubo_done *done);
 /* True when MFS has exactly the entries that are wanted. */
 bool protect_is_ready(const struct node *node);
 
-/* After a failed collection, drops the entries that may have caused that, or begins to look for those that lead to
- * `block`, which may be NULL.  False: no entry can be the cause. */
+/* After a failed collection, deletes `block` if it is corrupt and no pin holds it.  Otherwise it drops the entries that may
+ * have caused the failure, or looks for those that lead to the block, which may be NULL.  False: no entry can be the cause. */
 bool protect_drop_undecodable(struct node *node, const char *block);
 
 /* Drops the entries of at least so many bytes, as far as they may give way.  False: none may. */
