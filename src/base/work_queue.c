@@ -128,6 +128,18 @@ struct work *work_take(struct work_queue *q, int64_t now_us, int64_t *due_us)
 	return job;
 }
 
+bool work_has_idle_owner(struct work_queue *q, int64_t now_us)
+{
+	const struct work_owner *owner;
+
+	if (now_us >= q->next_due_us)
+		end_due_delays(q, now_us);
+	owner = TAILQ_FIRST(&q->turns);
+	while (owner && owner->n_running > 0)
+		owner = TAILQ_NEXT(owner, link);
+	return owner != NULL;
+}
+
 static void stop_running(struct work *job)
 {
 	assert(job->state == WORK_RUNNING && job->owner->n_running > 0);

@@ -59,6 +59,9 @@ void work_hurry(struct work_queue *q, struct work *job);
 /* Starts a job of the next owner.  Without one it returns NULL, and lowers *due_us to the end of the next delay. */
 struct work *work_take(struct work_queue *q, int64_t now_us, int64_t *due_us);
 
+/* Whether an owner has a job that is due, and none that runs. */
+bool work_has_idle_owner(struct work_queue *q, int64_t now_us);
+
 /* Ends a running job.  It is released unless it was added again meanwhile. */
 void work_finish(struct work_queue *q, struct work *job);
 

@@ -12,8 +12,11 @@
 #include "nodes/idle.h"
 #include "nodes/nodes_ops.h"
 
-#define BLAME_WAIT_US (10 * US_PER_S)
-#define BLAME_POLL_US (2 * US_PER_MS)
+#define BLAME_WAIT_US  (10 * US_PER_S)
+#define BLAME_POLL_US  (2 * US_PER_MS)
+#define CLAIM_POLL_US  US_PER_MS
+#define GRANT_WAIT_US  (15 * US_PER_S)
+#define CANCEL_LOOK_US (100 * US_PER_MS)
 
 struct local_nodes {
 	struct nodes base;
@@ -40,6 +43,8 @@ struct local_call {
 	struct kubo_objects progress; /* of pin/add; `each` is NULL for other calls */
 	uint64_t bytes;
 	enum self_test test; /* of its command; SELF_TESTS: none */
+	struct cid root;     /* that it adds or looks for; empty for other calls */
+	bool has_claim, seeks_dag_pin, adds_pin;
 };
 
 /* The worker learns the size here, because this code also runs in a remote worker. */
@@ -59,18 +64,30 @@ static void take_progress(void *ctx, const json_t *object)
 	worker_note_size(call->link->worker, call->link->peer_no, &cid, call->bytes);
 }
 
-static void note_root(const struct local_link *link, const char *command)
+/* An upload looks for the pin of its root first, and the answer must hold until it has pinned. */
+static struct cid root_of(struct slice command)
 {
-	const char *prefix = "pin/add?arg=";
-	struct err ignored;
-	struct slice rest;
+	const struct slice name = slice_cut(&command, '=');
 	struct cid cid;
 
-	if (!slice_starts_with(slice_str(command), prefix))
-		return;
-	rest = slice_str(command + strlen(prefix));
-	if (cid_parse(slice_cut(&rest, '&'), &cid, NULL, &ignored))
-		worker_note_root(link->upload, &cid, false);
+	if (!slice_eq_str(name, "pin/add?arg") && !slice_eq_str(name, "pin/ls?arg"))
+		return (struct cid){ 0 };
+	return cid_parse(slice_cut(&command, '&'), &cid, NULL, &(struct err){ 0 })
+		       ? cid
+		       : (struct cid){ 0 };
+}
+
+static bool await_claim(struct local_call *call, int64_t wait_us)
+{
+	for (int64_t waited_us = 0; call->root.len > 0 && !call->has_claim;
+	     waited_us += CLAIM_POLL_US) {
+		if (waited_us > wait_us)
+			return false;
+		call->has_claim = worker_claim_root(call->link->upload, &call->root);
+		if (!call->has_claim)
+			usleep(CLAIM_POLL_US);
+	}
+	return true;
 }
 
 static struct node_call *open_call(struct node_link *base, const struct kubo_request *request)
@@ -78,11 +95,13 @@ static struct node_call *open_call(struct node_link *base, const struct kubo_req
 	const struct local_link *link = CONTAINER_OF(base, struct local_link, base);
 	struct local_call *call = xcalloc(1, sizeof(*call));
 
-	note_root(link, request->command);
+	call->root = root_of(slice_str(request->command));
+	call->seeks_dag_pin = slice_ends_with(slice_str(request->command), "&type=recursive");
 	call->exchange = kubo_exchange_open(link->connection, request);
 	call->link = link;
 	call->test = kubo_is_probe(request->command) ? SELF_TESTS : self_test_of(request->command);
-	if (slice_starts_with(slice_str(request->command), "pin/add?"))
+	call->adds_pin = slice_starts_with(slice_str(request->command), "pin/add?");
+	if (call->adds_pin)
 		call->progress = (struct kubo_objects){ take_progress, call };
 	return &call->base;
 }
@@ -131,9 +150,15 @@ static bool step_call(struct node_call *base, struct kubo_step *step, struct err
 	struct local_call *call = CONTAINER_OF(base, struct local_call, base);
 	const struct buf *reply = step->reply;
 	size_t before = reply->len;
-	bool ok = kubo_exchange_step(call->exchange, step, err);
 	struct err ignored; /* the caller reads the same reply */
+	bool ok;
 
+	if (!await_claim(call, step->wait_us))
+		return true;
+	ok = kubo_exchange_step(call->exchange, step, err);
+	if (ok && step->done && call->seeks_dag_pin &&
+	    call->has_claim) /* it is pinned, so no pin/add follows */
+		worker_release_root(call->link->upload, &call->root);
 	if (!ok && err->code == ERR_INVALID)
 		assign_blame(call, err);
 	if (call->progress.each && reply->len > before &&
@@ -148,8 +173,33 @@ static void close_call(struct node_call *base)
 	struct local_call *call = CONTAINER_OF(base, struct local_call, base);
 
 	kubo_exchange_free(call->exchange);
+	if (call->adds_pin && call->has_claim)
+		worker_release_root(call->link->upload, &call->root);
 	kubo_objects_free(&call->progress);
 	xfree(call);
+}
+
+static bool deliver(struct node_link *base, const struct delivery_news *news, uint64_t *granted)
+{
+	const struct local_link *link = CONTAINER_OF(base, struct local_link, base);
+	struct wakeup answered;
+	struct grant_question question = { .peer_no = link->peer_no,
+					   .news = *news,
+					   .answered = &answered };
+	struct clock clock;
+
+	clock_init_system(&clock);
+	wakeup_init(&answered);
+	worker_ask_grant(link->worker, &question);
+	for (int64_t waited_us = 0; waited_us < GRANT_WAIT_US; waited_us += CANCEL_LOOK_US) {
+		if (question.is_answered || node_link_is_cancelled(base))
+			break;
+		wakeup_wait(&answered, clock_mono_us(&clock) + CANCEL_LOOK_US);
+	}
+	worker_withdraw(link->worker, &question);
+	wakeup_deinit(&answered);
+	*granted = question.granted;
+	return question.is_answered;
 }
 
 static void free_link(struct node_link *base)
@@ -166,7 +216,8 @@ static void free_link(struct node_link *base)
 
 static struct node_link *link_to(struct local_nodes *l, uint32_t peer_no, enum node_use use)
 {
-	static const struct node_link_ops ops = { free_link, open_call, step_call, close_call };
+	static const struct node_link_ops ops = { free_link, open_call, step_call, close_call,
+						  deliver };
 	struct local_link *link = xcalloc(1, sizeof(*link));
 	struct worker *worker = l->worker;
 	struct kubo_node node;

@@ -70,6 +70,16 @@ void node_link_free(struct node_link *link)
 	link->ops->free(link);
 }
 
+bool node_link_deliver(struct node_link *link, const struct delivery_news *news, uint64_t *granted,
+		       struct err *err)
+{
+	*granted = 0;
+	if (link->ops->deliver(link, news, granted))
+		return true;
+	return node_link_check(link, err) &&
+	       err_set(err, ERR_UNAVAILABLE, "the worker of the node does not answer");
+}
+
 void node_link_cancel(struct node_link *link)
 {
 	link->cancelled = true;

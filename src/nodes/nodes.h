@@ -64,6 +64,11 @@ void node_link_cancel(struct node_link *link);
 /* The name of Pinfold's pins on a node that is held. */
 const char *node_link_pin_name(const struct node_link *link);
 
+/* Tells the worker how far a delivery has come, and sets *granted as in struct grant_question.  Only for a node that
+ * `grants`. */
+bool node_link_deliver(struct node_link *link, const struct delivery_news *news, uint64_t *granted,
+		       struct err *err) MUST_CHECK;
+
 /* ---- calls ---- */
 
 struct node_call;

@@ -30,6 +30,8 @@ struct node_link_ops {
 	struct node_call *(*open)(struct node_link *link, const struct kubo_request *request);
 	bool (*step)(struct node_call *call, struct kubo_step *step, struct err *err);
 	void (*close)(struct node_call *call);
+	bool (*deliver)(struct node_link *link, const struct delivery_news *news,
+			uint64_t *granted); /* false: no answer */
 };
 
 struct node_link {

@@ -105,6 +105,7 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->cannot_write = node->cannot_write;
 	s->is_faulty = node->is_faulty;
 	s->takes_many_calls = node->takes_many_calls;
+	s->grants = node->grants;
 	s->other_stores = arena_printf(mem, "%s", node->other_stores.text);
 	s->replaces = node->replaces;
 	s->unpinned_bytes = node->unpinned_bytes;
@@ -151,6 +152,7 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.cannot_write = state->cannot_write || state->disk_full,
 		.is_faulty = state->is_faulty,
 		.takes_many_calls = state->takes_many_calls,
+		.grants = state->grants,
 		.replaces = state->replaces,
 		.unpinned_bytes = state->unpinned_bytes,
 	};

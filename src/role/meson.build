@@ -27,6 +27,7 @@ role = declare_dependency(
     'worker/carry.c',
     'worker/confirm.c',
     'worker/contest.c',
+    'worker/deliveries.c',
     'worker/denied.c',
     'worker/direct_pins.c',
     'worker/dnsaddr.c',

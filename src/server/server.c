@@ -16,6 +16,7 @@
 #include "config/config_nats.h"
 #include "nodes/local.h"
 #include "nodes/pool.h"
+#include "remote/hub/remote_nodes.h"
 #include "server/process.h"
 #include "server/runtime/restore_marker.h"
 #include "server/tracing_env.h"
@@ -256,6 +257,7 @@ static bool step_fleet(void *ctx, int64_t until_us UNUSED, int64_t *due_us, stru
 	struct server *s = ctx;
 
 	fleet_tick(hub_fleet(s->hub));
+	hub_renew_holds(s->hub);
 	*due_us = clock_mono_us(&s->clock) + US_PER_S;
 	return true;
 }

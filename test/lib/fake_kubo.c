@@ -366,6 +366,38 @@ void fake_kubo_withdraw(struct fake_kubo *fake, unsigned node, const char *cid)
 	fake_node_item(settled_node(fake, node), cid)->fetch_us = FAKE_KUBO_NEVER;
 }
 
+void fake_kubo_offer(struct fake_kubo *fake, unsigned node, const char *cid, int64_t fetch_us)
+{
+	fake_node_item(settled_node(fake, node), cid)->fetch_us = fetch_us;
+}
+
+uint64_t fake_kubo_next_block(struct fake_kubo *fake, unsigned node, const char *cid)
+{
+	const struct item *item = fake_node_item(settled_node(fake, node), cid);
+	const struct content c = content_of(&fake->contents, cid);
+
+	if (item->local && item->damage != FAKE_MISSING)
+		return 0;
+	return c.is_large ? c.size_bytes / c.blocks : c.size_bytes;
+}
+
+bool fake_kubo_import(struct fake_kubo *fake, unsigned node, const char *cid)
+{
+	struct fake_node *n = settled_node(fake, node);
+	struct item *item = fake_node_item(n, cid);
+	const struct content c = content_of(&fake->contents, cid);
+
+	if (n->knobs.disk_full || clock_mono_us(fake->clock) < n->down_until_us)
+		return false;
+	if (item->damage == FAKE_MISSING)
+		item->damage = FAKE_WHOLE;
+	if (!item->local)
+		item->local = !c.is_large || ++item->arrived >= c.blocks;
+	if (item->local)
+		item->arrived = 0;
+	return true;
+}
+
 void fake_kubo_only_root(struct fake_kubo *fake, unsigned node, const char *cid, bool on)
 {
 	fake_node_item(settled_node(fake, node), cid)->only_root = on;

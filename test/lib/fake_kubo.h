@@ -117,6 +117,15 @@ void fake_kubo_lose_repo(struct fake_kubo *fake, unsigned node);
 /* Nobody provides the CID from now on.  The blocks that the node has stay. */
 void fake_kubo_withdraw(struct fake_kubo *fake, unsigned node, const char *cid);
 
+/* As fake_kubo_fetch() for content that is not FAKE_KUBO_LOCAL, but the blocks that the node has stay. */
+void fake_kubo_offer(struct fake_kubo *fake, unsigned node, const char *cid, int64_t fetch_us);
+
+/* The size of the next block that the node lacks of a CID, or 0.  Content that is not large is one block. */
+uint64_t fake_kubo_next_block(struct fake_kubo *fake, unsigned node, const char *cid);
+
+/* Stores that block, as dag/import does: a running fetch does not notice it.  False: the node is down or full. */
+bool fake_kubo_import(struct fake_kubo *fake, unsigned node, const char *cid);
+
 /* While this is on, the node gets no block below the root, so a recursive pin that begins waits for ever. */
 void fake_kubo_only_root(struct fake_kubo *fake, unsigned node, const char *cid, bool on);
 

@@ -15,6 +15,7 @@ struct tunnel { /* a loan or a call */
 	struct tunnels *all;
 	uint64_t handle;
 	int64_t ordered_at; /* mono */
+	int64_t idle_us;
 	struct node_link *node;
 	uint32_t peer_no;
 	atomic_bool closed;
@@ -28,6 +29,7 @@ struct tunnel { /* a loan or a call */
 	bool raw; /* otherwise the server takes only whole JSON objects */
 	struct buf body, reply;
 	bool has_body, sending, last;
+	struct delivery_news news; /* of an order DELIVER, which runs as a call without Kubo */
 	struct err failure;
 	PbAnswer answer;   /* to the open order */
 	int64_t answer_at; /* mono; 0: no order is open */
@@ -161,6 +163,23 @@ static void *run_call(void *arg)
 	return NULL;
 }
 
+static void *run_delivery(void *arg)
+{
+	struct tunnel *t = arg;
+	struct err err = { 0 };
+	uint64_t granted;
+	const bool ok = node_link_deliver(t->node, &t->news, &granted, &err);
+
+	pthread_mutex_lock(&t->all->lock);
+	t->answer.granted = granted;
+	if (!ok)
+		t->failure = err;
+	t->ended = true;
+	answer_if_due(t);
+	pthread_mutex_unlock(&t->all->lock);
+	return NULL;
+}
+
 /* ---- orders; the lock is held ---- */
 
 /* NULL if there are too many, or the node cannot be used. */
@@ -178,6 +197,7 @@ static struct tunnel *add_tunnel(struct tunnels *all, const PbOrder *order, enum
 	t->handle = order->handle;
 	t->peer_no = order->peer;
 	t->ordered_at = clock_mono_us(all->clock);
+	t->idle_us = use == NODE_HOLD && order->idle_us > 0 ? order->idle_us : TUNNEL_IDLE_US;
 	t->node = node;
 	LIST_INSERT_HEAD(&all->list, t, link);
 	t->serves = serves;
@@ -226,9 +246,40 @@ static struct tunnel *start_call(struct tunnels *all, const PbOrder *order)
 	return t->is_call ? t : NULL;
 }
 
+static bool start_delivery(struct tunnels *all, const PbOrder *order, const PbAnswer *answer)
+{
+	const Pinfold__V1__DeliveryNews *news = order->news;
+	struct tunnel *t;
+	struct cid cid;
+
+	if (!news || !cid_decode(grpc_slice(order->cid), &cid, &(struct err){ 0 }))
+		return false;
+	t = add_tunnel(all, order, NODE_READ);
+	if (!t)
+		return false;
+	t->news = (struct delivery_news){ .cid = cid,
+					  .dag_bytes = news->dag_bytes,
+					  .new_bytes = news->new_bytes,
+					  .asks = news->asks,
+					  .next_bytes = news->next_bytes,
+					  .is_whole = news->whole,
+					  .pause_us = news->pause_us < US_PER_DAY ? news->pause_us
+										  : US_PER_DAY };
+	t->last = true;
+	t->answer = *answer;
+	t->answer_at = INT64_MAX;
+	t->is_call = pthread_create(&t->thread, NULL, run_delivery, t) == 0;
+	t->closed = !t->is_call;
+	if (!t->is_call)
+		t->answer_at = 0;
+	return t->is_call;
+}
+
 static void continue_call(struct tunnel *t, const PbOrder *order, const PbAnswer *answer)
 {
 	t->ordered_at = clock_mono_us(t->all->clock);
+	if (t->loan)
+		t->loan->ordered_at = t->ordered_at;
 	t->answer = *answer;
 	t->answer_at = t->ordered_at + order->wait_ms * US_PER_MS;
 	if (order->body.len > 0) {
@@ -257,17 +308,17 @@ static bool can_continue(const struct tunnel *t, const PbOrder *order)
 
 static struct tunnel *find(struct tunnels *all, const PbOrder *order)
 {
-	struct tunnel *t, *found = NULL;
+	struct tunnel *t = LIST_FIRST(&all->list);
 
-	LIST_FOREACH(t, &all->list, link)
-	{
-		if (!t->is_call &&
-		    t->peer_no == order->peer) /* a loan lasts while its node is used */
-			t->ordered_at = clock_mono_us(all->clock);
-		if (t->handle == order->handle && !t->closed)
-			found = t;
-	}
-	return found;
+	while (t && (t->handle != order->handle || t->closed))
+		t = LIST_NEXT(t, link);
+	return t;
+}
+
+static void refuse(struct tunnels *all, PbAnswer *answer)
+{
+	answer->error = grpc_cstr("the worker cannot make this call to its node");
+	all->answer(all->ctx, answer);
 }
 
 void tunnels_order(struct tunnels *all, const PbOrder *order)
@@ -289,11 +340,17 @@ void tunnels_order(struct tunnels *all, const PbOrder *order)
 	} else if (order->kind == ORDER_KIND(LEND)) {
 		lend(all, order, &answer);
 		all->answer(all->ctx, &answer);
+	} else if (order->kind == ORDER_KIND(RENEW)) {
+		t = loan_of(all, order);
+		if (t)
+			t->ordered_at = clock_mono_us(all->clock);
+	} else if (order->kind == ORDER_KIND(DELIVER)) {
+		if (!start_delivery(all, order, &answer))
+			refuse(all, &answer);
 	} else if (t && can_continue(t, order)) {
 		continue_call(t, order, &answer);
 	} else {
-		answer.error = grpc_cstr("the worker cannot make this call to its node");
-		all->answer(all->ctx, &answer);
+		refuse(all, &answer);
 	}
 	pthread_cond_broadcast(&all->changed);
 	pthread_mutex_unlock(&all->lock);
@@ -314,13 +371,18 @@ static void free_tunnel(struct tunnel *t)
 	xfree(t);
 }
 
+static bool is_abandoned(const struct tunnel *t)
+{
+	return clock_mono_us(t->all->clock) - t->ordered_at > t->idle_us;
+}
+
 void tunnels_tick(struct tunnels *all)
 {
 	pthread_mutex_lock(&all->lock);
 	for (struct tunnel *t = LIST_FIRST(&all->list), *next; t; t = next) {
 		next = LIST_NEXT(t, link);
 		answer_if_due(t);
-		if (clock_mono_us(all->clock) - t->ordered_at > TUNNEL_IDLE_US) {
+		if (is_abandoned(t) || (t->loan && is_abandoned(t->loan))) {
 			t->closed = true;
 			pthread_cond_broadcast(&all->changed);
 		}
@@ -340,6 +402,8 @@ void tunnels_free(struct tunnels *all)
 	LIST_FOREACH(t, &all->list, link)
 	{
 		t->closed = true;
+		if (t->news.cid.len > 0)
+			node_link_cancel(t->node);
 	}
 	pthread_cond_broadcast(&all->changed);
 	pthread_mutex_unlock(&all->lock);

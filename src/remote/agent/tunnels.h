@@ -2,8 +2,8 @@
  * tunnels.h -- carries out the orders of servers on a worker's nodes.
  *
  * A call to Kubo runs on a thread of its own, and holds at most one order's body and a bounded part of
- * the reply.  Only the commands of node_command_allowed() are run.  A loan or call that
- * gets no order for TUNNEL_IDLE_US is closed.  Thread-safe.
+ * the reply.  Only the commands of node_command_allowed() are run.  A call that gets no order for TUNNEL_IDLE_US is closed.
+ * So is a loan, with its calls, that its holder neither renews nor uses for the time that it has named.  Thread-safe.
  */
 #pragma once
 
@@ -23,7 +23,7 @@ struct tunnels *tunnels_new(struct worker *worker, struct clock *clock, tunnel_a
 			    void *ctx);
 void tunnels_free(struct tunnels *t); /* aborts the calls; NULL is fine */
 
-/* Takes an order of kind LEND, CALL or CLOSE. */
+/* Takes an order of kind LEND, RENEW, CALL, DELIVER or CLOSE. */
 void tunnels_order(struct tunnels *t, const PbOrder *order);
 
 /* Answers the orders whose wait is over, and removes what has ended.  Call it ten times a second. */

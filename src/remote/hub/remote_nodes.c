@@ -11,6 +11,9 @@
 #define FLUSH_BYTES ((size_t)512 << 10)
 #define FLUSH_US    US_PER_S
 
+#define HOLD_US  (30 * US_PER_S)
+#define RENEW_US (3 * US_PER_S)
+
 struct remote_nodes {
 	struct nodes base;
 	struct hub *hub;
@@ -22,6 +25,9 @@ struct remote_link {
 	uint64_t worker;
 	uint32_t peer_no;
 	uint64_t loan; /* the handle by which the node is held; 0: it is not */
+	LIST_ENTRY(remote_link) hold;
+	bool is_renewed;
+	int64_t renew_at; /* mono; under the hub's lock */
 };
 
 struct remote_call {
@@ -161,6 +167,11 @@ static void free_link(struct node_link *base)
 {
 	struct remote_link *link = link_of(base);
 
+	if (link->is_renewed) {
+		pthread_mutex_lock(&link->hub->lock);
+		LIST_REMOVE(link, hold);
+		pthread_mutex_unlock(&link->hub->lock);
+	}
 	if (link->loan)
 		close_handle(link, link->loan);
 	xfree(link);
@@ -170,14 +181,73 @@ static bool hold(struct remote_link *link)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	PbOrder order = order_on(link, ORDER_KIND(LEND), new_handle(link->hub));
-	const PbAnswer *answer = hub_ask(link->hub, &order, mem);
+	const PbAnswer *answer;
+	struct worker_node node;
 
+	order.idle_us = HOLD_US;
+	answer = hub_ask(link->hub, &order, mem);
 	if (!answer || answer->result) /* a worker that is only slow may still hold the node */
 		link->loan = order.handle;
 	if (!answer || !answer->result)
 		return false;
 	snprintf(link->base.pin_name, sizeof(link->base.pin_name), "%s", answer->pin_name);
+	if (fleet_node(link->hub->fleet, link->peer_no, &node) && !node.grants)
+		return true;
+	link->is_renewed = true;
+	pthread_mutex_lock(&link->hub->lock);
+	link->renew_at = clock_mono_us(link->hub->options.clock) + RENEW_US;
+	LIST_INSERT_HEAD(&link->hub->holds, link, hold);
+	pthread_mutex_unlock(&link->hub->lock);
 	return true;
+}
+
+void hub_renew_holds(struct hub *hub)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const int64_t now_us = clock_mono_us(hub->options.clock);
+	struct remote_link *due = NULL;
+	size_t n = 0, cap = 0;
+
+	pthread_mutex_lock(&hub->lock);
+	for (struct remote_link *link = LIST_FIRST(&hub->holds); link;
+	     link = LIST_NEXT(link, hold)) {
+		if (now_us < link->renew_at)
+			continue;
+		link->renew_at = now_us + RENEW_US;
+		due = arena_grow(mem, due, n, &cap, sizeof(*due));
+		due[n++] = (struct remote_link){ .hub = hub,
+						 .worker = link->worker,
+						 .peer_no = link->peer_no,
+						 .loan = link->loan };
+	}
+	pthread_mutex_unlock(&hub->lock);
+	for (size_t i = 0; i < n; i++) {
+		PbOrder order = order_on(&due[i], ORDER_KIND(RENEW), 0);
+
+		order.loan = due[i].loan;
+		(void)hub_route_order(hub, &order);
+	}
+}
+
+static bool deliver(struct node_link *base, const struct delivery_news *news, uint64_t *granted)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct remote_link *link = link_of(base);
+	PbOrder order = order_on(link, ORDER_KIND(DELIVER), new_handle(link->hub));
+	Pinfold__V1__DeliveryNews sent = PINFOLD__V1__DELIVERY_NEWS__INIT;
+	const PbAnswer *answer;
+
+	sent.dag_bytes = news->dag_bytes;
+	sent.new_bytes = news->new_bytes;
+	sent.asks = news->asks;
+	sent.next_bytes = news->next_bytes;
+	sent.whole = news->is_whole;
+	sent.pause_us = news->pause_us;
+	order.cid = grpc_bytes(cid_slice(&news->cid));
+	order.news = &sent;
+	answer = hub_ask_on(link->hub, &order, base, mem);
+	*granted = answer ? answer->granted : 0;
+	return answer && !*answer->error;
 }
 
 static struct hub *hub_of(struct nodes *nodes)
@@ -187,7 +257,8 @@ static struct hub *hub_of(struct nodes *nodes)
 
 static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)
 {
-	static const struct node_link_ops ops = { free_link, open_call, step_call, close_call };
+	static const struct node_link_ops ops = { free_link, open_call, step_call, close_call,
+						  deliver };
 	struct hub *hub = hub_of(nodes);
 	uint64_t worker = fleet_route_of_peer(hub->fleet, peer_no).worker;
 	struct remote_link *link;

@@ -6,3 +6,6 @@
 
 /* The result lives in `mem`, and must not be used after the hub. */
 struct nodes *hub_nodes(struct hub *hub, struct arena *mem);
+
+/* Renews the holds on remote nodes that are due.  Without this call each second, they end as if the server had died. */
+void hub_renew_holds(struct hub *hub);

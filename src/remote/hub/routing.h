@@ -27,8 +27,9 @@ struct hub {
 	atomic_bool stops, uploads;           /* the same of this one */
 	atomic_bool closed;                   /* by hub_cancel_orders() */
 	atomic_uint self;
-	pthread_mutex_t lock; /* of `open_orders` */
+	pthread_mutex_t lock; /* of what follows */
 	LIST_HEAD(, open_order) open_orders;
+	LIST_HEAD(, remote_link) holds; /* that are renewed */
 };
 
 /* ---- hub.c ---- */

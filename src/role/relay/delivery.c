@@ -1,9 +1,5 @@
 #include "role/relay/delivery.h"
 
-#include <inttypes.h>
-
-#include "base/log.h"
-#include "content/root_pin.h"
 #include "role/relay/intake.h"
 #include "service/deny.h"
 
@@ -64,53 +60,39 @@ bool delivery_is_possible(struct nodes *nodes, uint32_t target, struct relay_pla
 bool delivery_begin(const struct delivery *d, const struct copy *copy, struct intake *out,
 		    struct err *err)
 {
-	*out = (struct intake){ .delivery = d,
-				.import = { .link = nodes_link(d->options->nodes, d->target,
-							       NODE_HOLD) },
-				.mode = (enum pin_mode)copy->mode,
-				.is_repair = copy_is_damaged(copy),
-				.allowance = UINT64_MAX,
-				.room = UINT64_MAX };
-	return out->import.link ||
-	       err_set(err, ERR_UNAVAILABLE, "its node is down, collects garbage or cannot write");
-}
+	struct worker_node node;
 
-/* The request may have ended during a long transfer, and a pin would then go to lost+found. */
-static bool pin(const struct delivery *d, const struct intake *in, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const char *missing = NULL;
-	char text[CID_TEXT_MAX];
-	const struct slice root = SLICE_OF(text, cid_text(&d->cid, 0, text));
-	bool waits;
-
-	if (!delivery_waits(d, in->mode, &waits, err))
-		return false;
-	if (!waits)
-		return true;
-	if (in->mode == PIN_DIRECT ? !root_pin_direct(in->import.link, root, mem, err)
-				   : !root_pin_within(in->import.link, root, in->allowance,
-						      d->options->docs.clock, mem, &missing, err))
-		return false;
-	if (missing)
-		return err_set(err, ERR_UNAVAILABLE, "%s", missing);
-	log_debug("relayed %s to node %" PRIu32, text, d->target);
-	return true;
+	*out = (struct intake){
+		.delivery = d,
+		.import = { .link = nodes_link(d->options->nodes, d->target, NODE_HOLD) },
+		.mode = (enum pin_mode)copy->mode,
+		.is_repair = copy_is_damaged(copy),
+		.has_old_worker = !nodes_get(d->options->nodes, d->target, &node) || !node.grants,
+		.allowance = UINT64_MAX,
+		.granted_bytes = UINT64_MAX
+	};
+	if (!out->import.link)
+		return err_set(err, ERR_UNAVAILABLE,
+			       "its node is down, collects garbage or cannot write");
+	return out->has_old_worker || intake_ask(out, 0, err) || out->failure.code != ERR_NONE;
 }
 
 bool delivery_end(struct delivery *d, struct intake *in, bool is_whole, struct err *err)
 {
-	bool ok = intake_flush(in, err) && in->failure.code == ERR_NONE;
+	bool ok = intake_finish(in, is_whole, d->result.pause_us, err) &&
+		  in->failure.code == ERR_NONE;
 
+	d->result.has_progress = in->new_bytes > 0 &&
+				 d->uses_gateways; /* the other sources begin at the root again */
 	if (ok && is_whole) {
-		ok = pin(d, in, err);
-		d->outcome = ok ? DELIVERY_DONE : DELIVERY_LATER;
+		ok = !in->has_old_worker || old_worker_pin(in, err);
+		d->result.outcome = ok ? DELIVERY_DONE : DELIVERY_LATER;
 	} else if (!ok) {
 		*err = in->failure;
 		ok = err->code == ERR_EXHAUSTED; /* the worker reports a limit */
 	}
 	node_link_free(TAKE(in->import.link));
-	if (in->is_repair && in->new_bytes > 0)
+	if (in->has_old_worker && in->is_repair && in->new_bytes > 0)
 		(void)nodes_verify(d->options->nodes, d->target,
 				   &(struct verify_order){ .cid = cid_slice(&d->cid) });
 	return ok;

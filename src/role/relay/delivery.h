@@ -1,8 +1,8 @@
 /*
  * delivery.h -- brings one copy to its node through the server.
  *
- * The target is held like that of an upload, from before the first block until the root is pinned
- * under Pinfold's name.  Its worker then finds the pin and reports it, so rule R5 holds as ever.
+ * The target is held like that of an upload.  Its worker grants the bytes that may be imported, and pins the root when
+ * it hears that all blocks are there.  Only for a worker of release 0.5.0 does the server do both itself (old_worker.c).
  */
 #pragma once
 
@@ -25,21 +25,16 @@ struct relay_options {
 	void *wake_ctx;
 };
 
-enum delivery_outcome {
-	DELIVERY_LATER,
-	DELIVERY_DONE,
-	DELIVERY_PAUSED,   /* a fetch has released its node, and goes on as soon as it can */
-	DELIVERY_HOPELESS, /* the off-site copy is damaged */
-	DELIVERY_UNNEEDED, /* no copy waits, or there is no source of this kind */
-};
-
 struct delivery {
 	const struct relay_options *options;
 	struct cid cid;
 	uint32_t target;
 	bool uses_gateways; /* instead of the off-site copy */
 	unsigned attempt;   /* from 0 */
-	enum delivery_outcome outcome;
+	int64_t turn_us;    /* for which a fetch may keep its thread while another owner has none */
+	bool (*has_rival)(void *ctx);
+	void *rival_ctx;
+	struct delivery_result result;
 };
 
 /* from_nodes.c: does nothing if the target can connect to a holder, and so fetch the copy. */
@@ -66,9 +61,17 @@ bool delivery_takes_blocks(struct nodes *nodes, uint32_t peer);
 /* Drops the sources that are not up from `plan`.  True if the target can take blocks and a source is left. */
 bool delivery_is_possible(struct nodes *nodes, uint32_t target, struct relay_plan *plan);
 
-/* Holds the target of a waiting copy.  The intake has no limits yet. */
+/* Holds the target of a waiting copy, and asks for the first grant.  A refusal is the failure of the intake. */
 bool delivery_begin(const struct delivery *d, const struct copy *copy, struct intake *out,
 		    struct err *err) MUST_CHECK;
 
-/* Stores the rest, pins the root if the DAG `is_whole`, and releases the target.  It reports a failure of the intake. */
+/* Stores the rest, tells the worker, and releases the target.  It reports a failure of the intake. */
 bool delivery_end(struct delivery *d, struct intake *in, bool is_whole, struct err *err) MUST_CHECK;
+
+/* ---- old_worker.c ---- */
+
+/* Sets the one grant of a delivery. */
+bool old_worker_grant(struct intake *in, struct err *err) MUST_CHECK;
+
+/* Pins the root of a DAG that is whole. */
+bool old_worker_pin(const struct intake *in, struct err *err) MUST_CHECK;

@@ -92,7 +92,7 @@ bool delivery_from_nodes(struct delivery *d, struct err *err)
 		return false;
 	plan = relay_plan(&view, d->target, mem);
 	if (!delivery_is_possible(d->options->nodes, d->target, &plan)) {
-		d->outcome = DELIVERY_UNNEEDED;
+		d->result.outcome = DELIVERY_UNNEEDED;
 		return true;
 	}
 	if (!is_cut_off(d, &plan, mem, &cut_off, err))
@@ -101,10 +101,12 @@ bool delivery_from_nodes(struct delivery *d, struct err *err)
 		return true;
 	if (!delivery_begin(d, plan.copy, &in, err))
 		return false;
-	for (size_t i = 0; i < plan.n_sources && !is_whole && in.failure.code == ERR_NONE; i++)
+	for (size_t i = 0; i < plan.n_sources && !is_whole && in.failure.code == ERR_NONE; i++) {
+		in.dag_bytes = 0;
 		is_whole = copy_from(d, plan.sources[i], &in, &why);
+	}
 	if (!delivery_end(d, &in, is_whole, err))
 		return false;
 	*err = why;
-	return is_whole;
+	return is_whole || in.failure.code == ERR_EXHAUSTED;
 }

@@ -2,7 +2,6 @@
 #include "base/log.h"
 #include "content/root_pin.h"
 #include "role/relay/gateway_fetch.h"
-#include "service/allowance.h"
 #include "service/offsite_folder.h"
 #include "service/offsite_state.h"
 #include "service/origin_status.h"
@@ -72,22 +71,6 @@ static bool find_sources(const struct delivery *d, const struct cid_view *view, 
 	return true;
 }
 
-/* The worker applies the exact limits, but not while it waits for its next attempt. */
-static bool set_limits(struct intake *in, struct err *err)
-{
-	const struct delivery *d = in->delivery;
-	struct allowance allowance;
-	struct worker_node node;
-
-	if (nodes_get(d->options->nodes, d->target, &node) && node.used_bytes > 0 && !in->is_repair)
-		in->room = node.free_bytes + ALLOWANCE_MARGIN_MIN;
-	if (!allowance_read(d->options->docs.store, d->options->default_quota, cid_slice(&d->cid),
-			    ALLOWANCE_UNLIMITED, &allowance, err))
-		return false;
-	in->allowance = allowance.bytes;
-	return store_deny_list_used(d->options->docs.store, &in->screens_blocks, err);
-}
-
 static bool read_archive(struct intake *in, struct err *why)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -135,8 +118,10 @@ static bool read_owners_gateway(const struct gateway *gateway, struct intake *in
 	ok = gateway_fetch(gateway, in, turn, &why);
 	if (!ok)
 		text = why.text;
-	if (!ok && in->failure.code != ERR_NONE &&
-	    why.code != ERR_EXHAUSTED) /* Kubo's words are for admins */
+	if (!ok && in->has_yielded)
+		return false;
+	if (!ok && in->failure.code != ERR_NONE && why.code != ERR_EXHAUSTED &&
+	    !in->met_denied_block) /* Kubo's words are for admins */
 		text = why.code == ERR_CANCELED ? "stopped" : "the node did not take the blocks";
 	note_status(in->delivery, gateway, text);
 	return ok;
@@ -160,7 +145,8 @@ static bool read_configured_gateway(const struct gateway *gateway, struct intake
 }
 
 /* Each gateway adds what the earlier ones have left missing.  A slow one gives way, and goes on in a second round. */
-static bool read_gateways(const struct sources *s, struct intake *in)
+static bool read_gateways(const struct sources *s, struct intake *in,
+			  struct delivery_result *result)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const size_t n_named = s->demand.n_gateways, n = n_named + s->n_configured;
@@ -183,30 +169,44 @@ static bool read_gateways(const struct sources *s, struct intake *in)
 			    : read_configured_gateway(&s->configured[i - n_named], in, &turns[i]))
 			return true;
 	}
+	result->outcome = DELIVERY_PAUSED;
+	for (const struct gateway_turn *turn = turns; turn < turns + n; turn++) {
+		if (turn->pause_us == 0)
+			result->outcome = DELIVERY_LATER;
+		else if (result->pause_us == 0 || turn->pause_us < result->pause_us)
+			result->pause_us = turn->pause_us;
+	}
 	return false;
+}
+
+static bool read_sources(struct delivery *d, struct sources *sources, struct intake *in)
+{
+	if (in->failure.code != ERR_NONE ||
+	    (in->has_old_worker && !old_worker_grant(in, &in->failure)) ||
+	    !store_deny_list_used(d->options->docs.store, &in->screens_blocks, &in->failure))
+		return false;
+	return d->uses_gateways ? read_gateways(sources, in, &d->result)
+				: read_archive(in, &sources->archive_error);
 }
 
 static bool deliver(struct delivery *d, const struct copy *copy, struct sources *sources,
 		    struct err *err)
 {
-	bool is_whole = false;
+	bool is_whole, is_interrupted;
 	struct intake in;
 
 	d->target = copy->peer_no;
 	if (!delivery_begin(d, copy, &in, err))
 		return false;
-	if (set_limits(&in, err))
-		is_whole = d->uses_gateways ? read_gateways(sources, &in)
-					    : read_archive(&in, &sources->archive_error);
-	else
-		in.failure = *err;
-	if (d->uses_gateways && in.failure.code == ERR_CANCELED)
-		d->outcome = DELIVERY_PAUSED;
+	is_whole = read_sources(d, sources, &in);
+	is_interrupted = d->uses_gateways && in.failure.code == ERR_CANCELED;
+	if (is_interrupted)
+		d->result.outcome = in.has_yielded ? DELIVERY_YIELDED : DELIVERY_INTERRUPTED;
 	if (!delivery_end(d, &in, is_whole, err))
-		return d->outcome == DELIVERY_PAUSED;
+		return is_interrupted;
 	*err = sources->archive_error;
 	if (err->code == ERR_CORRUPT)
-		d->outcome = DELIVERY_HOPELESS;
+		d->result.outcome = DELIVERY_HOPELESS;
 	return is_whole || err->code == ERR_NONE;
 }
 
@@ -228,7 +228,7 @@ bool delivery_from_outside(struct delivery *d, struct err *err)
 		return false;
 	if (d->uses_gateways ? sources.demand.n_gateways + sources.n_configured == 0
 			     : !sources.has_archive) {
-		d->outcome = DELIVERY_UNNEEDED;
+		d->result.outcome = DELIVERY_UNNEEDED;
 		return true;
 	}
 	if (d->uses_gateways && sources.has_archive && d->attempt == 0)

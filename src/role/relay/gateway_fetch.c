@@ -113,17 +113,20 @@ static bool take_car(void *fetch, struct slice bytes, struct err *err)
 static enum gateway_outcome ask_once(struct fetch *f, const struct cid *cid, enum format format)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct gateway_request request = {
-		.accept = "application/vnd.ipld.raw", .take = take_raw, .goes_on = goes_on, .ctx = f
-	};
+	struct gateway_request request = { .accept = "application/vnd.ipld.raw",
+					   .take = take_raw,
+					   .goes_on = goes_on,
+					   .ctx = f,
+					   .pause_us = &f->turn->pause_us };
 	const char *query = "format=raw";
 	enum gateway_outcome outcome;
 	char text[CID_TEXT_MAX];
 
-	if (format == FORMAT_CAR) {
+	if (format ==
+	    FORMAT_CAR) { /* some gateways refuse dups=n, which is the default of the others */
 		query = f->in->mode == PIN_DIRECT ? "format=car&dag-scope=block"
 						  : "format=car&dag-scope=all";
-		request.accept = "application/vnd.ipld.car; version=1; order=dfs; dups=n";
+		request.accept = "application/vnd.ipld.car; version=1; order=dfs";
 		request.take = take_car;
 	}
 	cid_text(cid, 0, text);
@@ -147,8 +150,10 @@ static bool ask(struct fetch *f, const struct cid *cid, enum format format)
 	for (int64_t made = 1; !f->is_over; made++) {
 		const enum gateway_outcome outcome = ask_once(f, cid, format);
 
-		f->is_unusable = !f->is_over && outcome == GATEWAY_UNUSABLE;
-		f->is_over |= f->is_unusable;
+		f->is_unusable =
+			!f->is_over && outcome == GATEWAY_UNUSABLE && f->turn->pause_us == 0;
+		f->is_over |=
+			outcome == GATEWAY_UNUSABLE || (f->turn->pause_us > 0 && made == ATTEMPTS);
 		if (f->n_received > n_before || outcome != GATEWAY_TRANSIENT)
 			break;
 		if (f->is_over || made == ATTEMPTS)

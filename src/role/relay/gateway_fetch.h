@@ -16,6 +16,7 @@ struct gateway_turn {
 	/* Results; false at first. */
 	bool gave_way;
 	bool is_unusable; /* the failure is not about this CID */
+	int64_t pause_us; /* that the gateway has asked for, which has ended the fetch */
 };
 
 /* True if the target has the whole DAG now.  A failure of the intake is in its `failure`. */

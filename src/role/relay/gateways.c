@@ -105,12 +105,11 @@ static void note_pause(struct gateways *all, const char *site, int64_t pause_us)
 	if (all->pauses.n >= PAUSES_MAX)
 		map_remove(&all->pauses, map_first(&all->pauses));
 	until_us = map_ensure(&all->pauses, slice_str(site), sizeof(*until_us));
-	*until_us = clock_mono_us(all->options.clock) +
-		    (pause_us < PAUSE_MAX_US ? pause_us : PAUSE_MAX_US);
+	*until_us = clock_mono_us(all->options.clock) + pause_us;
 	pthread_mutex_unlock(&all->lock);
 }
 
-static bool await_pause(struct gateways *all, const char *site, struct err *err)
+static bool await_pause(struct gateways *all, const char *site, int64_t *pause_us, struct err *err)
 {
 	const int64_t *until_us;
 	int64_t left_us;
@@ -119,6 +118,7 @@ static bool await_pause(struct gateways *all, const char *site, struct err *err)
 	until_us = map_get(&all->pauses, slice_str(site));
 	left_us = until_us ? *until_us - clock_mono_us(all->options.clock) : 0;
 	pthread_mutex_unlock(&all->lock);
+	*pause_us = left_us > SLEEP_MAX_US ? left_us : 0;
 	if (left_us > SLEEP_MAX_US)
 		return err_set(err, ERR_EXHAUSTED,
 			       "the gateway has asked to wait for %" PRId64 " s",
@@ -164,13 +164,17 @@ enum gateway_outcome gateways_get(struct gateways *all, const struct gateway *ga
 		/* A reply to one owner must not pause the others (rule R15). */
 		if (gateway->owner.len > 0)
 			site = arena_printf(mem, "%.*s %s", SLICE_FMT(gateway->owner), site);
-		if (!await_pause(all, site, why))
+		if (!await_pause(all, site, request->pause_us, why))
 			return GATEWAY_UNUSABLE;
 		if (!fetch_url(is_trusted ? all->trusting : all->checking, &get, mem, &reply, why))
 			return reply.is_transient || reply.status == 200 ? GATEWAY_TRANSIENT
 									 : GATEWAY_UNUSABLE;
-		if (reply.retry_after_us > 0 && (reply.status == 429 || reply.status == 503))
-			note_pause(all, site, reply.retry_after_us);
+		if (reply.retry_after_us > 0 && (reply.status == 429 || reply.status == 503)) {
+			*request->pause_us = reply.retry_after_us < PAUSE_MAX_US
+						     ? reply.retry_after_us
+						     : PAUSE_MAX_US;
+			note_pause(all, site, *request->pause_us);
+		}
 		if (reply.status / 100 != 3 || !reply.location)
 			return outcome_of(&reply, why);
 		get.url = reply.location;

@@ -30,24 +30,63 @@ static bool tell_worker(struct intake *in, const struct cid *cid, enum confirm_c
 	return bus_publish(d->options->bus, &msg, 1, err) || stop(in, err);
 }
 
-bool intake_flush(struct intake *in, struct err *err)
+static bool send_news(struct intake *in, struct delivery_news news, uint64_t *granted,
+		      struct err *err)
 {
-	const bool has_news = in->new_bytes > in->reported_bytes;
-
 	if (!node_import_flush(&in->import, err))
 		return stop(in, err);
+	news.cid = in->delivery->cid;
+	news.dag_bytes = in->dag_bytes;
+	news.new_bytes = in->new_bytes - in->reported_bytes;
 	in->reported_bytes = in->new_bytes;
-	return !has_news || tell_worker(in, &in->delivery->cid, CONFIRM_PIN, err);
+	if (in->has_old_worker)
+		return news.new_bytes == 0 || tell_worker(in, &news.cid, CONFIRM_PIN, err);
+	if (news.new_bytes == 0 && news.pause_us == 0 && !(news.asks || news.is_whole))
+		return true;
+	return node_link_deliver(in->import.link, &news, granted, err) || stop(in, err);
+}
+
+bool intake_flush(struct intake *in, struct err *err)
+{
+	return intake_finish(in, false, 0, err);
+}
+
+bool intake_finish(struct intake *in, bool is_whole, int64_t pause_us, struct err *err)
+{
+	return send_news(in,
+			 (struct delivery_news){ .is_whole =
+							 is_whole && in->failure.code == ERR_NONE,
+						 .pause_us = pause_us },
+			 &(uint64_t){ 0 }, err);
+}
+
+bool intake_ask(struct intake *in, uint64_t next_bytes, struct err *err)
+{
+	uint64_t granted = 0;
+
+	if (!send_news(in, (struct delivery_news){ .asks = true, .next_bytes = next_bytes },
+		       &granted, err))
+		return false;
+	in->granted_bytes = in->new_bytes + granted;
+	in->allowance = in->dag_bytes + granted;
+	if (granted > 0)
+		return true;
+	err_set(err, ERR_EXHAUSTED,
+		"the owner's quota or the node's room allows no more blocks now");
+	return stop(in, err);
 }
 
 /* A gateway may be as slow as it likes, and a later attempt goes on with what has arrived. */
-static bool review_fetch(const struct intake *in, struct err *err)
+static bool review_fetch(struct intake *in, int64_t now_us, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct delivery *d = in->delivery;
 	struct relay_demand demand;
 	struct cid_view view;
 
+	in->has_yielded = now_us - in->turn_began_at >= d->turn_us && d->has_rival(d->rival_ctx);
+	if (in->has_yielded)
+		return err_set(err, ERR_CANCELED, "it is another owner's turn");
 	if (!delivery_takes_blocks(d->options->nodes, d->target))
 		return err_set(err, ERR_CANCELED,
 			       "the node is down, collects garbage or cannot write");
@@ -67,21 +106,19 @@ static bool review(struct intake *in, struct err *err)
 
 	if (atomic_load(o->stopping))
 		return err_set(err, ERR_CANCELED, "the server is stopping");
-	if (in->dag_bytes > in->allowance)
-		return err_set(err, ERR_EXHAUSTED, "the content exceeds the owner's quota");
-	if (in->new_bytes > in->room)
-		return err_set(err, ERR_EXHAUSTED, "the node has no room for this content");
 	if (now_us < in->review_at)
 		return true;
 	in->review_at = now_us + REVIEW_US;
-	if (is_first)
+	if (is_first) {
+		in->turn_began_at = now_us;
 		return true;
+	}
 	/* Kubo stores blocks in large batches, and its worker would take a slow transfer for a stall. */
 	if (!intake_flush(in, err) || !delivery_waits(in->delivery, in->mode, &waits, err))
 		return false;
 	if (!waits)
 		return err_set(err, ERR_CANCELED, "the copy no longer waits for blocks");
-	return !in->fetched_for || review_fetch(in, err);
+	return !in->fetched_for || review_fetch(in, now_us, err);
 }
 
 bool intake_goes_on(struct intake *in, struct err *err)
@@ -129,6 +166,8 @@ bool intake_find(struct intake *in, const struct cid *cid, struct buf *out, bool
 	if (!intake_goes_on(in, err) || !read_local(in, cid, out, &state, err))
 		return false;
 	*has = state == BLOCK_GOOD;
+	if (*has) /* each turn begins with a walk of what has arrived */
+		in->turn_began_at = clock_mono_us(in->delivery->options->docs.clock);
 	return true;
 }
 
@@ -138,7 +177,7 @@ static bool vouch(struct intake *in, const struct cid *cid, struct err *err)
 	return !block_can_check(cid) || tell_worker(in, cid, CONFIRM_BLOCK, err);
 }
 
-static bool screen(const struct intake *in, const struct cid *cid, struct err *err)
+static bool screen(struct intake *in, const struct cid *cid, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct deny *denied;
@@ -149,7 +188,14 @@ static bool screen(const struct intake *in, const struct cid *cid, struct err *e
 	if (!denied)
 		return true;
 	cid_text(cid, 0, text);
+	in->met_denied_block = true;
 	return err_set(err, ERR_DENIED, "the block %s is on the deny list", text);
+}
+
+/* Blocks that were already on the node use the grant up too, because they count towards the quota. */
+static bool is_granted(const struct intake *in, uint64_t bytes)
+{
+	return in->new_bytes + bytes <= in->granted_bytes && in->dag_bytes + bytes <= in->allowance;
 }
 
 bool intake_put(void *intake, const struct car_block *block, struct err *err)
@@ -166,6 +212,8 @@ bool intake_put(void *intake, const struct car_block *block, struct err *err)
 		return false;
 	if (state != BLOCK_MISSING)
 		return state == BLOCK_GOOD || vouch(in, &block->cid, err);
+	if (!is_granted(in, block->data.len) && !intake_ask(in, block->data.len, err))
+		return false;
 	in->dag_bytes += block->data.len;
 	in->new_bytes += block->data.len;
 	return node_import_put(&in->import, block, err) || stop(in, err);

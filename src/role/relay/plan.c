@@ -1,5 +1,6 @@
 #include "role/relay/plan.h"
 
+#include "base/backoff.h"
 #include "model/lost_found.h"
 #include "model/origin_url.h"
 
@@ -97,4 +98,32 @@ bool relay_same_gateways(const struct relay_demand *a, const struct relay_demand
 	for (size_t i = 0; same && i < a->n_gateways; i++)
 		same = strcmp(a->gateways[i].url, b->gateways[i].url) == 0;
 	return same;
+}
+
+/* Also after a success the copy stays open for a moment, until its worker has reported it.  The first attempt of a
+ * fetch leaves the off-site copy its turn, so progress leads back to the second. */
+struct relay_retry relay_retry_after(struct relay_retry before, struct delivery_result result)
+{
+	const struct backoff delays = { .first = RELAY_DELAY_MIN_US,
+					.max = result.outcome == DELIVERY_LATER ? US_PER_H
+										: US_PER_DAY,
+					.factor = 2 };
+	struct relay_retry next = { .attempts = before.attempts, .yields = before.yields };
+
+	if (result.has_progress && result.outcome != DELIVERY_DONE &&
+	    result.outcome != DELIVERY_HOPELESS)
+		next = (struct relay_retry){ .attempts = before.attempts > 0 };
+	if (result.outcome == DELIVERY_YIELDED) {
+		next.yields += !result.has_progress;
+	} else if (result.outcome == DELIVERY_PAUSED) {
+		next.delay_us = result.pause_us;
+	} else if (result.outcome ==
+		   DELIVERY_INTERRUPTED) { /* before its worker takes it for a stall */
+		next = (struct relay_retry){ .attempts = 1, .delay_us = US_PER_S };
+	} else {
+		next.delay_us = backoff_delay(delays, next.attempts++);
+		if (result.pause_us > 0 && result.pause_us < next.delay_us)
+			next.delay_us = result.pause_us;
+	}
+	return next;
 }

@@ -1,4 +1,4 @@
-/* plan.h -- whether a copy is one to relay, and from where.  Pure. */
+/* plan.h -- whether a copy is one to relay, from where, and when again.  Pure. */
 #pragma once
 
 #include "role/relay/gateways.h"
@@ -32,3 +32,30 @@ struct relay_demand relay_demand_of(const struct cid_view *view, struct arena *m
 
 /* Whether two demands name the same gateways. */
 bool relay_same_gateways(const struct relay_demand *a, const struct relay_demand *b);
+
+enum delivery_outcome {
+	DELIVERY_LATER,
+	DELIVERY_DONE,
+	DELIVERY_INTERRUPTED, /* a fetch has released its node, and goes on as soon as it can */
+	DELIVERY_YIELDED,     /* its thread to another owner */
+	DELIVERY_PAUSED,      /* every gateway has asked for that */
+	DELIVERY_HOPELESS,    /* the off-site copy is damaged */
+	DELIVERY_UNNEEDED,    /* no copy waits, or there is no source of this kind */
+};
+
+struct delivery_result {
+	enum delivery_outcome outcome;
+	bool has_progress;
+	int64_t pause_us; /* the shortest that a gateway has asked for; 0: none has */
+};
+
+struct relay_retry {
+	unsigned attempts; /* since the last progress */
+	unsigned yields;   /* likewise */
+	int64_t delay_us;
+};
+
+#define RELAY_DELAY_MIN_US (10 * US_PER_S)
+
+/* When a job runs again after this result, and what it then counts. */
+struct relay_retry relay_retry_after(struct relay_retry before, struct delivery_result result);

@@ -57,10 +57,35 @@ static void only_a_copy_that_waits_for_blocks_is_relayed(void **state UNUSED)
 	}
 }
 
+static void only_a_failure_without_progress_lengthens_the_delay(void **state UNUSED)
+{
+	static const struct {
+		struct delivery_result result;
+		struct relay_retry next; /* after 3 attempts and 1 yield */
+	} cases[] = {
+		{ { .outcome = DELIVERY_LATER },
+		  { .attempts = 4, .yields = 1, .delay_us = 80 * US_PER_S } },
+		{ { .has_progress = true }, { .attempts = 2, .delay_us = 20 * US_PER_S } },
+		{ { .pause_us = 5 }, { .attempts = 4, .yields = 1, .delay_us = 5 } },
+		{ { .outcome = DELIVERY_PAUSED, .pause_us = US_PER_H },
+		  { .attempts = 3, .yields = 1, .delay_us = US_PER_H } },
+		{ { .outcome = DELIVERY_YIELDED }, { .attempts = 3, .yields = 2 } },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct relay_retry next = relay_retry_after(
+			(struct relay_retry){ .attempts = 3, .yields = 1 }, cases[i].result);
+
+		assert_memory_equal(&next, &cases[i].next, sizeof(next));
+	}
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = { cmocka_unit_test(
-		only_a_copy_that_waits_for_blocks_is_relayed) };
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(only_a_copy_that_waits_for_blocks_is_relayed),
+		cmocka_unit_test(only_a_failure_without_progress_lengthens_the_delay),
+	};
 
 	return cmocka_run_group_tests_name("role/relay/plan", tests, NULL, NULL);
 }

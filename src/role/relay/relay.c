@@ -3,13 +3,13 @@
 #include <pthread.h>
 
 #include "base/alloc.h"
-#include "base/backoff.h"
 #include "base/log.h"
 #include "base/work_queue.h"
 
-#define QUEUE_MAX     50000
-#define HEAD_START_US (2 * US_PER_S) /* of the network, unless the owner has named a gateway */
-#define PAUSE_MIN_US  (10 * US_PER_S)
+#define QUEUE_MAX          50000
+#define HEAD_START_US      (2 * US_PER_S) /* of the network, unless the owner has named a gateway */
+#define TURN_US            (5 * US_PER_S) /* it doubles while a fetch gets nothing in its turns */
+#define TURN_DOUBLINGS_MAX 3
 
 struct job_key {
 	uint32_t target;
@@ -145,7 +145,7 @@ static void report(const struct delivery *d, bool ok, const struct err *why)
 		log_warn("cannot deliver %s to a node: %s", text, why->text);
 }
 
-static enum delivery_outcome run_job(struct delivery d, struct slice key)
+static struct delivery_result run_job(struct delivery d, struct slice key)
 {
 	const struct slice cid = SLICE_OF(key.ptr + sizeof(uint32_t), key.len - sizeof(uint32_t));
 	const struct relay_options *o = d.options;
@@ -155,12 +155,12 @@ static enum delivery_outcome run_job(struct delivery d, struct slice key)
 	memcpy(&d.target, key.ptr, sizeof(d.target));
 	if (!(shards_owned(&o->shards) >> store_shard(o->docs.store, cid) & 1) ||
 	    !cid_decode(cid, &d.cid, &why))
-		return DELIVERY_UNNEEDED;
+		return (struct delivery_result){ .outcome = DELIVERY_UNNEEDED };
 	ok = d.target > 0 ? delivery_from_nodes(&d, &why) : delivery_from_outside(&d, &why);
 	/* A miss at the gateways must not clear a failure of the off-site copy. */
-	if (!ok || !d.uses_gateways || d.outcome == DELIVERY_DONE)
+	if (!ok || !d.uses_gateways || d.result.outcome == DELIVERY_DONE)
 		report(&d, ok, &why);
-	return d.outcome;
+	return d.result;
 }
 
 /* With the lock held.  A fetch waits while its CID is read from the off-site copy. */
@@ -176,19 +176,41 @@ static struct work *take_fetch(struct copy_relay *r, int64_t now_us, int64_t *du
 			r->n_fetching++;
 			return job;
 		}
-		work_retry(&r->fetches, job, now_us + PAUSE_MIN_US);
+		work_retry(&r->fetches, job, now_us + RELAY_DELAY_MIN_US);
 	}
 	return NULL;
 }
 
-/* Also after a success the copy stays open for a moment, until its worker has reported it. */
+static bool has_rival(void *relay)
+{
+	struct copy_relay *r = relay;
+	bool has;
+
+	pthread_mutex_lock(&r->lock);
+	has = r->n_fetching == RELAY_GATEWAY_THREADS &&
+	      work_has_idle_owner(&r->fetches, clock_mono_us(r->options->docs.clock));
+	pthread_mutex_unlock(&r->lock);
+	return has;
+}
+
+/* The flags of a job count its yields. */
+static void retry(struct work_queue *queue, struct work *job, struct delivery_result result,
+		  int64_t now_us)
+{
+	const struct relay_retry next = relay_retry_after(
+		(struct relay_retry){ .attempts = job->attempts, .yields = job->flags }, result);
+
+	work_retry(queue, job, next.delay_us > 0 ? now_us + next.delay_us : 0);
+	job->attempts = next.attempts;
+	job->flags = next.yields < TURN_DOUBLINGS_MAX ? next.yields : TURN_DOUBLINGS_MAX;
+}
+
 void copy_relay_step(struct copy_relay *r, int64_t *due_us)
 {
-	struct backoff pauses = { .first = PAUSE_MIN_US, .max = US_PER_H, .factor = 2 };
 	struct clock *clock = r->options->docs.clock;
-	struct delivery d = { .options = r->options, .outcome = DELIVERY_LATER };
+	struct delivery d = { .options = r->options, .has_rival = has_rival, .rival_ctx = r };
 	const int64_t now_us = clock_mono_us(clock);
-	enum delivery_outcome outcome;
+	struct delivery_result result;
 	struct work_queue *queue;
 	struct work *job;
 
@@ -199,22 +221,17 @@ void copy_relay_step(struct copy_relay *r, int64_t *due_us)
 	queue = d.uses_gateways ? &r->fetches : &r->copies;
 	job = job ? job : work_take(queue, now_us, due_us);
 	d.attempt = job ? job->attempts : 0;
+	d.turn_us = job ? TURN_US << job->flags : 0;
 	pthread_mutex_unlock(&r->lock);
 	if (!job)
 		return;
-	outcome = run_job(d, map_key(job));
-	if (outcome != DELIVERY_LATER) /* repeating it is costly, and rarely helps */
-		pauses.max = US_PER_DAY;
+	result = run_job(d, map_key(job));
 	*due_us = clock_mono_us(clock);
 	pthread_mutex_lock(&r->lock);
 	r->n_fetching -= d.uses_gateways;
-	if (outcome == DELIVERY_PAUSED) { /* before its worker takes it for a stall */
-		job->attempts = d.attempt = 0;
-		pauses.first = US_PER_S;
-	}
-	if (outcome == DELIVERY_UNNEEDED)
+	if (result.outcome == DELIVERY_UNNEEDED)
 		work_finish(queue, job);
 	else
-		work_retry(queue, job, *due_us + backoff_delay(pauses, d.attempt));
+		retry(queue, job, result, *due_us);
 	pthread_mutex_unlock(&r->lock);
 }

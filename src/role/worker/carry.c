@@ -124,14 +124,30 @@ static void take_notes(struct node *node, struct task *t, const struct task_acti
 		space_add_removed(node, t);
 }
 
+static bool changes_own_pin(const struct kubo_op *op)
+{
+	return !op->cid && (op->kind == KUBO_PIN_ADD || op->kind == KUBO_PIN_RM);
+}
+
+/* A task that an upload keeps from its call is woken when that has pinned. */
 static bool start(struct node *node, struct task *t, struct kubo_op op, struct err *err)
 {
+	void *lock = changes_own_pin(&op) ? pin_lock_take(node, &t->cid) : NULL;
+	const struct task_event later = { .kind = EVENT_RETRY_AT,
+					  .at_us = node_mono_us(node) + US_PER_S };
 	char text[CID_TEXT_MAX];
 
+	if (!lock && changes_own_pin(&op)) {
+		node_place(node, t, decide(node, t, &later).due_us);
+		return true;
+	}
 	cid_text(&t->cid, 0, text);
 	op.cid = op.cid ? op.cid : text;
-	if (!node_call(node, t, op, &t->op, err))
+	if (!node_call(node, t, op, &t->op, err)) {
+		pin_lock_release(node, lock);
 		return false;
+	}
+	LIST_FIRST(&node->worker->calls)->pin_lock = lock;
 	LIST_INSERT_HEAD(&node->running, t, running);
 	node->n_calls++;
 	return true;

@@ -2,7 +2,8 @@
 
 #include "reconcile/reserve.h"
 
-#define SMALL_BYTES (UINT64_C(4) << 20)
+#define SMALL_BYTES     (UINT64_C(4) << 20)
+#define GRANT_BYTES_MAX (UINT64_C(32) << 20)
 
 static uint64_t with_tenth(uint64_t bytes)
 {
@@ -46,6 +47,16 @@ bool room_takes_another(struct node_room room, unsigned n_unreported)
 	if (n_unreported == 0 || room.capacity == 0)
 		return true;
 	return room.used + n_unreported * RESERVE_USUAL < room.capacity;
+}
+
+uint64_t room_grant(struct node_room room, uint64_t dag_bytes, uint64_t next_bytes)
+{
+	const uint64_t left = room.capacity > room.used ? room.capacity - room.used : 0;
+	uint64_t bytes = dag_bytes == 0 ? SMALL_BYTES : GRANT_BYTES_MAX;
+
+	if (room.capacity > 0 && left / 32 < bytes)
+		bytes = left / 32 + 1;
+	return bytes > next_bytes ? bytes : next_bytes;
 }
 
 static unsigned index_of(const struct quota_overruns *overruns, struct slice owner)

@@ -48,3 +48,7 @@ bool overruns_exclude(const struct quota_overruns *overruns, struct slice owner,
 
 /* Whether one more fetch may start beside `n_unreported` others, whose sizes are not known yet. */
 bool room_takes_another(struct node_room room, unsigned n_unreported);
+
+/* How many bytes a delivery that has come so far may import before it asks again; at least `next_bytes`, and never 0.
+ * The grants of 32 deliveries together fit into what is left, but for a block each. */
+uint64_t room_grant(struct node_room room, uint64_t dag_bytes, uint64_t next_bytes);

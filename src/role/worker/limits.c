@@ -1,7 +1,5 @@
 #include "role/worker/limits.h"
 
-#include <assert.h>
-
 #include "base/log.h"
 #include "role/worker/fetch_room.h"
 #include "role/worker/node.h"
@@ -199,10 +197,44 @@ enum fetch_limit limits_admit(struct node *node, const struct task *t)
 {
 	const struct room_fetch fetch = room_fetch_of(t);
 
-	assert(!t->op);
 	if (quota_refuses(node, t))
 		return FETCH_LIMIT_QUOTA;
 	return room_admits(room_of(node), &fetch) ? FETCH_LIMIT_NONE : FETCH_LIMIT_ROOM;
+}
+
+/* A fetch that runs was admitted already, and its reservation must not count against its own delivery. */
+static enum fetch_limit room_limit_of_delivery(const struct node *node, const struct task *t,
+					       const struct delivery_news *news)
+{
+	struct room_fetch fetch = room_fetch_of(t);
+
+	if (news->next_bytes == 0)
+		return is_online_fetch(t) || room_admits(room_of(node), &fetch) ? FETCH_LIMIT_NONE
+										: FETCH_LIMIT_ROOM;
+	fetch.walked = news->dag_bytes + news->next_bytes;
+	return room_stops(room_of(node), &fetch) ? FETCH_LIMIT_ROOM : FETCH_LIMIT_NONE;
+}
+
+enum fetch_limit limits_grant(struct node *node, const struct task *t,
+			      const struct delivery_news *news, uint64_t *granted)
+{
+	const struct node_room room = { .capacity = node->capacity_bytes, .used = most_used(node) };
+	const bool is_repair = task_is_damaged(t) && t->pin.is_there;
+	uint64_t bytes = room_grant(room, news->dag_bytes, news->next_bytes);
+	struct allowance allowance = { .bytes = ALLOWANCE_UNLIMITED };
+
+	if (news->next_bytes == 0 && quota_refuses(node, t))
+		return FETCH_LIMIT_QUOTA;
+	if (news->dag_bytes + bytes > ALLOWANCE_MARGIN_MIN && t->copy.mode == PIN_RECURSIVE &&
+	    !limits_ask(node, &t->cid, news->dag_bytes + bytes, &allowance))
+		return FETCH_LIMIT_NONE; /* it asks again later */
+	if (news->dag_bytes + news->next_bytes > allowance.bytes)
+		return FETCH_LIMIT_QUOTA;
+	if (!is_repair && room_limit_of_delivery(node, t, news))
+		return FETCH_LIMIT_ROOM;
+	*granted = bytes < allowance.bytes - news->dag_bytes ? bytes
+							     : allowance.bytes - news->dag_bytes;
+	return FETCH_LIMIT_NONE;
 }
 
 void limits_count_overrun(struct node *node, const struct task *t)

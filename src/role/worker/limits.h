@@ -13,6 +13,7 @@
 #include "role/worker/task.h"
 #include "service/allowance.h"
 
+struct delivery_news;
 struct node;
 
 struct node_limits {
@@ -39,6 +40,10 @@ bool limits_ask(struct node *node, const struct cid *cid, uint64_t needed, struc
 
 /* The limit that allows the task's next fetch only the blocks that the node has. */
 enum fetch_limit limits_admit(struct node *node, const struct task *task);
+
+/* The same for a delivery.  Unless a limit stops it, *granted more bytes may be imported. */
+enum fetch_limit limits_grant(struct node *node, const struct task *task,
+			      const struct delivery_news *news, uint64_t *granted);
 
 /* The task's fetch has come so far.  Call it before the task learns that. */
 void limits_advance(struct node *node, const struct task *task, struct kubo_progress progress);

@@ -315,10 +315,27 @@ static enum copy_failure failure_of(enum kubo_outcome outcome)
 	return FAILURE_OTHER;
 }
 
+/* A pause that a source has asked for is a wait, and no attempt (rule R22).  Only a loss must be reported at once, because a
+ * collection waits for that. */
+static void stall(struct task *t, struct move *m, const char *text)
+{
+	const bool is_new_loss = t->pin.untried || (t->pin.lost && !task_is_damaged(t));
+
+	if (m->view->now_us >= t->attempt.excused_until || is_new_loss) {
+		fail(t, m, FAILURE_STALLED, text);
+		return;
+	}
+	t->pin.rescue = t->attempt.is_delivered = false;
+	wait_until(t, m, m->view->now_us + m->view->policy->stall_us);
+}
+
 static void fail_call(struct task *t, struct move *m)
 {
 	m->action.notes |= NOTE_CALL_FAILED;
-	fail(t, m, failure_of(m->done->outcome), m->done->text);
+	if (t->step == TASK_FETCHING && has_outcome(m, KUBO_STALLED))
+		stall(t, m, m->done->text);
+	else
+		fail(t, m, failure_of(m->done->outcome), m->done->text);
 }
 
 /* Servers of earlier releases know only the kind of failure.  They move the copy for lack of space, and leave
@@ -497,7 +514,7 @@ static void after_failed_repair(struct task *t, struct move *m)
 	if (t->copy.attempts + 1 == COPY_FAILED_ATTEMPTS)
 		m->action.notes |= NOTE_SCRUB;
 	if (has_outcome(m, KUBO_STALLED))
-		fail(t, m, FAILURE_STALLED, "no provider sends a missing block");
+		stall(t, m, "no provider sends a missing block");
 	else if (has_outcome(m, KUBO_CORRUPT))
 		after_corrupt_block(t, m);
 	else
@@ -737,10 +754,10 @@ static void after_cancel(struct task *t, struct move *m)
 	else if (t->attempt.to_judge || (m->view->write_refusal && !t->pin.untried))
 		queue(t, m);
 	else
-		fail(t, m, FAILURE_STALLED,
-		     m->done->progress.nodes > 0
-			     ? "fetch stalled: no more blocks were received"
-			     : "fetch stalled: no provider sent the first block");
+		stall(t, m,
+		      m->done->progress.nodes > 0
+			      ? "fetch stalled: no more blocks were received"
+			      : "fetch stalled: no provider sent the first block");
 }
 
 /* The last progress of a fetch tells the bytes of all blocks, each once, as dag/stat would; only where it tells none
@@ -1206,17 +1223,58 @@ static bool has_waited_long(const struct task *t, int64_t now_us)
 	return now_us - last_us >= 4 * (last_us - started_at);
 }
 
-/* A call that waits for blocks does not notice when Kubo's dag/import stores them. */
+/* The task's own attempt then finds the limit, and reports it. */
+static void stop_for_limit(struct task *t, struct move *m)
+{
+	if (t->step == TASK_FETCHING) {
+		t->fetch.is_stopped = true;
+		cancel(t, m);
+	} else if (t->step == TASK_WAITING && t->partial.facts.limit == FETCH_LIMIT_NONE) {
+		resume(t, m);
+	}
+}
+
+static void take_news(struct task *t, const struct move *m, const struct delivery_news *news)
+{
+	const uint64_t known_bytes = news->dag_bytes + news->next_bytes;
+
+	if (news->pause_us > 0) /* the server needs time to come back to it */
+		t->attempt.excused_until =
+			m->view->now_us + 2 * news->pause_us + m->view->policy->stall_us;
+	t->attempt.is_delivered |= news->is_whole;
+	t->pin.rescue |= news->is_whole;
+	if (news->dag_bytes == 0 || t->copy.mode != PIN_RECURSIVE)
+		return;
+	t->partial = partial_with_blocks(t->partial, news->dag_bytes);
+	if (known_bytes > t->partial.facts.min_size)
+		t->partial.facts.min_size = known_bytes;
+}
+
+/* A call that waits for blocks does not notice when Kubo's dag/import stores them.  A probe may have missed an
+ * upload's pin. */
 static void on_imported(struct task *t, struct move *m)
 {
+	const struct delivery_news *news = m->event->news;
 	const bool is_whole = m->event->yes;
+	const bool has_part =
+		(!news || news->new_bytes > 0) && !owner_is_lost_found(t->order.owner);
 
-	if (!t->copy.desired || (!is_whole && owner_is_lost_found(t->order.owner)))
+	if (t->step == TASK_PROBING)
+		t->call.is_obsolete |= is_whole;
+	if (!t->copy.desired)
+		return;
+	if (news)
+		take_news(t, m, news);
+	if (m->event->limit != FETCH_LIMIT_NONE)
+		stop_for_limit(t, m);
+	if (m->event->limit != FETCH_LIMIT_NONE || !(is_whole || has_part))
 		return;
 	if (t->step == TASK_WAITING && (is_whole || copy_backs_off(&t->copy)))
 		resume(t, m);
 	else if (t->step == TASK_REPAIRING || t->step == TASK_FETCHING)
 		t->call.has_news = t->step == TASK_FETCHING || task_is_damaged(t);
+	else if (t->step == TASK_COUNTING)
+		t->call.is_obsolete |= is_whole;
 	if (t->step == TASK_FETCHING && (is_whole || has_waited_long(t, m->view->now_us)))
 		restart(t, m);
 }

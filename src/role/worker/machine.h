@@ -53,7 +53,7 @@ enum task_event_kind {
 	EVENT_MEASURED,  /* the node's used bytes */
 	EVENT_CANCEL,    /* `restarts`, `is_stopped` */
 	/* others */
-	EVENT_IMPORTED,    /* blocks; `yes`: all of them */
+	EVENT_IMPORTED, /* blocks; `yes`: all of them; `news` and its `limit` if the server asks for grants */
 	EVENT_JUDGE,       /* the deny list says something else of it than before */
 	EVENT_DOUBT_MODE,  /* a direct copy may be pinned recursively */
 	EVENT_NOT_LISTED,  /* by the node; `yes`: so it is surely missing */
@@ -69,6 +69,7 @@ struct task_event {
 	enum task_event_kind kind;
 	const struct bus_msg *msg;
 	const struct kubo_done *done; /* also with the answers that follow it */
+	const struct delivery_news *news;
 	const char *text;
 	struct kubo_progress progress;
 	enum fetch_limit limit;

@@ -140,6 +140,7 @@ struct node {
 	bool has_shrunk;         /* its repository, without a collection; a check is to follow */
 	int64_t shrink_check_at; /* mono; not before */
 	struct uploaded_list uploaded; /* under the worker's lock */
+	struct map pin_locks;          /* likewise: the CIDs whose pin a task adds or removes now */
 	bool verify_ordered;           /* under the worker's lock */
 	struct verification verification;
 	uint64_t verify_lost, verify_repaired; /* the counters when the verification began */
@@ -212,6 +213,9 @@ void known_size_take(struct node *node, const struct cid *cid, uint64_t *bytes, 
 
 /* uploaded.c: whether an upload is pinning this CID, or has just done so. */
 bool uploaded_has(struct node *node, const struct cid *cid);
+/* Keeps uploads from pinning this CID.  NULL if one does so, or has done so since the task last heard of it. */
+void *pin_lock_take(struct node *node, const struct cid *cid);
+void pin_lock_release(struct node *node, void *lock); /* NULL is fine */
 /* The upload that has this loan is over. */
 void uploaded_end(const struct worker_loan *loan);
 /* Reports the uploaded roots that have got no order, and lowers *due_us to the next such check. */
@@ -252,8 +256,10 @@ struct worker {
 	unsigned n_added;
 	struct worker_fetch *fetches; /* running ones that take long */
 	unsigned n_fetches, fetches_cap;
-	uint32_t gc_peer; /* an order; 0 = none */
-	bool gc_force;    /* of that order */
+	uint32_t gc_peer;                       /* an order; 0 = none */
+	bool gc_force;                          /* of that order */
+	TAILQ_HEAD(, grant_question) questions; /* that have no answer yet */
+	struct grant_question *answering;       /* is not among them; NULL once it is withdrawn */
 };
 
 /* What comes back from Kubo: which node, and which task or none. */
@@ -266,6 +272,7 @@ struct call {
 	bool orphan;                 /* its end is nobody's concern any more */
 	struct confirm_query *query; /* heap; set if the call answers another peer's query */
 	struct node *newcomer;       /* set if the call is for this node's contest */
+	void *pin_lock;              /* may be NULL */
 	unsigned sampled;            /* then: about which CID */
 };
 
@@ -373,6 +380,15 @@ bool node_is_held_up(const struct node *node);
 int64_t node_begin_due(const struct node *node);
 /* Gives turns while there is room. */
 bool node_carry(struct node *node, struct err *err) MUST_CHECK;
+
+/* The task of a CID, from the store if it has none; NULL if its copy is settled. */
+bool node_load_task(struct node *node, const struct cid *cid, struct task **out,
+		    struct err *err) MUST_CHECK;
+
+/* ---- deliveries.c ---- */
+
+/* Answers the questions of worker_ask_grant(). */
+void deliveries_step(struct worker *w);
 
 /* ---- origins.c ------------------------------------------------------------------- */
 

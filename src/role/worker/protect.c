@@ -403,19 +403,6 @@ bool protect_give_way(struct node *node, uint64_t bytes)
 	return any;
 }
 
-static bool load_task(struct node *node, const struct cid *cid, struct err *err)
-{
-	struct bus_msg msg;
-	bool found;
-
-	if (!cluster_assignment(node->worker->options.cluster, cid_slice(cid), node->peer_no,
-				node->worker->mem, &msg, &found, err))
-		return false;
-	if (found && !copy_settled(&msg.copy))
-		node_assign(node, &msg);
-	return true;
-}
-
 static bool report_collected(struct node *node, const struct unfinished *entry, struct err *err)
 {
 	char text[CID_TEXT_MAX];
@@ -423,9 +410,9 @@ static bool report_collected(struct node *node, const struct unfinished *entry, 
 
 	if (entry->fate == UNFINISHED_ABSENT && entry->bytes == 0)
 		return true;
-	if (!entry->had_task && !load_task(node, &entry->cid, err))
-		return false;
 	t = journal_find(&node->journal, cid_slice(&entry->cid));
+	if (!entry->had_task && !node_load_task(node, &entry->cid, &t, err))
+		return false;
 	if (!t || !t->copy.desired || copy_state(&t->copy) == COPY_PINNED)
 		return true;
 	cid_text(&entry->cid, 0, text);

@@ -22,7 +22,8 @@ void node_place(struct node *node, struct task *t, int64_t due_us)
 	if (due_us != 0)
 		turn_add_retry(t->among, &t->turn, t->order.owner, due_us);
 	else
-		turn_add_fresh(t->among, &t->turn, t->order.owner, t->copy.priority,
+		turn_add_fresh(t->among, &t->turn, t->order.owner,
+			       t->attempt.is_delivered ? INT32_MAX : t->copy.priority,
 			       t->order.asked_at);
 }
 

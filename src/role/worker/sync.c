@@ -163,6 +163,22 @@ bool sync_read_requests(struct node *node, const struct task *task, struct bus_m
 	return found && out->copy.gen == task->copy.gen && out->owner.len > 0;
 }
 
+bool node_load_task(struct node *node, const struct cid *cid, struct task **out, struct err *err)
+{
+	struct bus_msg msg;
+	bool found;
+
+	*out = journal_find(&node->journal, cid_slice(cid));
+	if (*out)
+		return true;
+	if (!cluster_assignment(node->worker->options.cluster, cid_slice(cid), node->peer_no,
+				node->worker->mem, &msg, &found, err))
+		return false;
+	if (found && !copy_settled(&msg.copy))
+		*out = node_assign(node, &msg);
+	return true;
+}
+
 bool sync_has_source(struct node *node, const struct task *task)
 {
 	struct unpin_check check = { .cid = cid_slice(&task->cid) };

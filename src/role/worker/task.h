@@ -60,14 +60,16 @@ struct task_call {       /* cleared when its call to Kubo ends */
 struct task_attempt {  /* cleared by a failure or a new order */
 	bool to_judge; /* the deny list says something else of it than before: it is probed, without a slot, and judged then */
 	bool told_pinning;
-	bool root_checked;      /* the root block was read */
-	bool is_whole;          /* a count has found every block */
-	bool had_request;       /* a new request has prolonged its repair; further ones do not */
-	bool fetched;           /* its own pin/add has made the pin */
-	bool uploaded;          /* the pin is new, and was made by an upload */
-	bool walked;            /* the pin/add that has just made the pin has read every block */
-	bool checked;           /* its blocks were read after the fetch */
-	bool is_intact;         /* and all of them matched their hashes */
+	bool root_checked; /* the root block was read */
+	bool is_whole;     /* a count has found every block */
+	bool had_request;  /* a new request has prolonged its repair; further ones do not */
+	bool fetched;      /* its own pin/add has made the pin */
+	bool uploaded;     /* the pin is new, and was made by an upload */
+	bool walked;       /* the pin/add that has just made the pin has read every block */
+	bool checked;      /* its blocks were read after the fetch */
+	bool is_intact;    /* and all of them matched their hashes */
+	bool is_delivered; /* a server has brought all its blocks, so it is pinned before other work */
+	int64_t excused_until; /* mono; a source of its blocks has asked for a pause, so a stall is no failure */
 	uint64_t fetched_bytes; /* the size of the DAG, if its own pin/add has reported that */
 };
 

@@ -4,6 +4,9 @@
  * The inventory check skips such a pin while its upload runs.  Shortly afterwards the worker reports it
  * if it still has no order: the upload was cut, or the CID has its copies on other nodes.  It repeats
  * that report until the store has it, because the check's own report would put the pin into lost+found.
+ *
+ * At most one pin/add or pin/rm of a CID runs on a node.  Kubo's pin/add first removes an existing recursive pin
+ * (doPinRecursive() in boxo), so a second call that is cancelled leaves content unpinned that was reported as pinned.
  */
 #include "base/alloc.h"
 #include "model/lost_found.h"
@@ -17,27 +20,93 @@ struct uploaded {
 	struct cid cid;
 	const struct worker_loan *loan; /* NULL once the upload has ended */
 	bool pinned;
+	bool wants_lock, has_lock;
+	bool has_news;            /* for the task of its CID */
 	int64_t ended_at, due_at; /* mono; 0 until the worker has seen that end */
 	struct copy report;       /* zero until it is first sent; a repeat has the same version */
 };
 
-void worker_note_root(const struct worker_loan *loan, const struct cid *cid, bool pinned)
+/* The caller has the worker's lock. */
+static struct uploaded *entry_of(const struct worker_loan *loan, const struct cid *cid)
 {
-	struct node *node = loan->node;
 	struct uploaded *u;
 
+	LIST_FOREACH(u, &loan->node->uploaded, link)
+	if (u->loan == loan && cid_eq(&u->cid, cid))
+		return u;
+	u = xcalloc(1, sizeof(*u));
+	*u = (struct uploaded){ .cid = *cid, .loan = loan };
+	LIST_INSERT_HEAD(&loan->node->uploaded, u, link);
+	return u;
+}
+
+void worker_note_root(const struct worker_loan *loan, const struct cid *cid, bool pinned)
+{
+	if (!loan->node)
+		return;
+	pthread_mutex_lock(&loan->node->worker->lock);
+	entry_of(loan, cid)->pinned |= pinned;
+	pthread_mutex_unlock(&loan->node->worker->lock);
+}
+
+bool worker_claim_root(const struct worker_loan *loan, const struct cid *cid)
+{
+	struct node *node = loan->node;
+	struct uploaded *own;
+	bool is_free;
+
 	if (!node)
+		return true;
+	pthread_mutex_lock(&node->worker->lock);
+	own = entry_of(loan, cid);
+	is_free = !map_get(&node->pin_locks, cid_slice(cid));
+	for (const struct uploaded *u = LIST_FIRST(&node->uploaded); u; u = LIST_NEXT(u, link))
+		is_free &= u == own || !u->has_lock || !cid_eq(&u->cid, cid);
+	own->wants_lock = true;
+	own->has_lock = is_free;
+	pthread_mutex_unlock(&node->worker->lock);
+	if (!is_free)
+		worker_knock(node->worker);
+	return is_free;
+}
+
+static void release(struct uploaded *u)
+{
+	u->has_news |= u->has_lock;
+	u->wants_lock = u->has_lock = false;
+}
+
+void worker_release_root(const struct worker_loan *loan, const struct cid *cid)
+{
+	if (!loan->node)
+		return;
+	pthread_mutex_lock(&loan->node->worker->lock);
+	release(entry_of(loan, cid));
+	pthread_mutex_unlock(&loan->node->worker->lock);
+	worker_knock(loan->node->worker);
+}
+
+void *pin_lock_take(struct node *node, const struct cid *cid)
+{
+	bool is_free;
+	void *lock;
+
+	pthread_mutex_lock(&node->worker->lock);
+	is_free = !map_get(&node->pin_locks,
+			   cid_slice(cid)); /* by a call from before the node joined again */
+	for (const struct uploaded *u = LIST_FIRST(&node->uploaded); u; u = LIST_NEXT(u, link))
+		is_free &= !(u->wants_lock || u->has_news) || !cid_eq(&u->cid, cid);
+	lock = is_free ? map_ensure(&node->pin_locks, cid_slice(cid), 1) : NULL;
+	pthread_mutex_unlock(&node->worker->lock);
+	return lock;
+}
+
+void pin_lock_release(struct node *node, void *lock)
+{
+	if (!lock)
 		return;
 	pthread_mutex_lock(&node->worker->lock);
-	LIST_FOREACH(u, &node->uploaded, link)
-	if (u->loan == loan && cid_eq(&u->cid, cid))
-		break;
-	if (!u) {
-		u = xcalloc(1, sizeof(*u));
-		*u = (struct uploaded){ .cid = *cid, .loan = loan };
-		LIST_INSERT_HEAD(&node->uploaded, u, link);
-	}
-	u->pinned |= pinned;
+	map_remove(&node->pin_locks, lock);
 	pthread_mutex_unlock(&node->worker->lock);
 }
 
@@ -48,8 +117,10 @@ void uploaded_end(const struct worker_loan *loan)
 
 	pthread_mutex_lock(&node->worker->lock);
 	LIST_FOREACH(u, &node->uploaded, link)
-	if (u->loan == loan)
+	if (u->loan == loan) {
+		release(u);
 		u->loan = NULL;
+	}
 	pthread_mutex_unlock(&node->worker->lock);
 }
 
@@ -76,12 +147,17 @@ static void take_due(struct node *node, struct uploaded_list *due, int64_t *due_
 		struct task *task = journal_find(&node->journal, cid_slice(&u->cid));
 
 		next = LIST_NEXT(u, link);
-		if (task && u->pinned) {
+		if (task && u->wants_lock && task->step == TASK_FETCHING &&
+		    !task->call.is_cancelled)
+			task_tell(node, task,
+				  (struct task_event){ .kind = EVENT_CANCEL, .restarts = true });
+		if (task && u->has_news) {
 			task_tell(node, task,
 				  (struct task_event){ .kind = EVENT_IMPORTED, .yes = true });
 			*due_us = now;
-			u->pinned = false;
 		}
+		u->pinned &= !task;
+		u->has_news = false;
 		if (u->loan)
 			continue;
 		if (u->due_at == 0) {

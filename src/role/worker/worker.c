@@ -159,6 +159,7 @@ bool worker_new(const struct worker_options *options, struct worker **out, struc
 	w->bounds = owner_bounds_new(options->cluster, options->clock,
 				     options->policy->max_owner_fetches);
 	LIST_INIT(&w->calls);
+	TAILQ_INIT(&w->questions);
 	pthread_mutex_init(&w->lock, NULL);
 	snprintf(w->pin_name, sizeof(w->pin_name), "pinfold/%s", options->store_id);
 	for (unsigned i = 0; i < options->n_nodes; i++) {
@@ -244,6 +245,7 @@ void worker_free(struct worker *w)
 	for (unsigned i = 0; i < w->n_nodes; i++) {
 		node_deinit(w->nodes[i]);
 		uploaded_free(&w->nodes[i]->uploaded);
+		map_free(&w->nodes[i]->pin_locks);
 		xfree(w->nodes[i]);
 	}
 	xfree(w->nodes);
@@ -314,6 +316,7 @@ static bool finish(struct worker *w, const struct kubo_done *done, struct err *e
 
 	ended = *call;
 	if (!done->more) {
+		pin_lock_release(call->node, call->pin_lock);
 		LIST_REMOVE(call, running);
 		xfree(call);
 	}
@@ -380,6 +383,7 @@ static void show(struct worker *w)
 			.cannot_write = node_cannot_write(node),
 			.is_faulty = node->faults.failing != 0,
 			.takes_many_calls = true,
+			.grants = true,
 			.other_stores = node->other_stores,
 			.replaces = node->replaces,
 			.unpinned_bytes = node->unpinned_bytes,
@@ -512,6 +516,7 @@ bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err
 		sooner(due_us, clock_mono_us(w->options.clock) + RESOLVE_LOOK_US);
 	expect(worker_watch_deny_list(w, &deny_at, &deny_why), &ok, err, &deny_why);
 	sooner(due_us, deny_at);
+	deliveries_step(w);
 	for (unsigned i = 0; i < w->n_nodes; i++) {
 		struct err why = { 0 };
 

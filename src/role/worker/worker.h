@@ -43,11 +43,15 @@
  */
 #pragma once
 
+#include <sys/queue.h>
+
 #include "base/clock.h"
 #include "base/rand.h"
+#include "base/wakeup.h"
 #include "bus/bus.h"
 #include "kubo/kubo.h"
 #include "kubo/self_tests.h"
+#include "model/cid.h"
 #include "model/origin_filter.h"
 #include "reconcile/reconcile.h"
 #include "role/coordinator/cluster.h"
@@ -195,6 +199,7 @@ struct worker_node { /* a copy, for status pages and metrics */
 	bool cannot_write;     /* for that or another reason; it reports no free space meanwhile */
 	bool is_faulty;        /* it fails the test of some command */
 	bool takes_many_calls; /* false: its worker is of an earlier release */
+	bool grants;           /* likewise; see worker_ask_grant() */
 	struct store_ids other_stores; /* whose pins the last inventory check has found */
 	uint32_t replaces; /* the peer that answered at this URL before; 0: none since the start */
 	uint64_t unpinned_bytes; /* at least so many, at the last comparison; 0: none or unknown */
@@ -234,10 +239,15 @@ struct worker_loan { /* the texts live as long as the worker */
 bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out);
 void worker_return(struct worker_loan *loan); /* a zeroed loan is allowed */
 
-struct cid;
 /* From the borrower's thread: an upload is about to pin this root, or has `pinned` it.  The loan must
  * not move until it is returned. */
 void worker_note_root(const struct worker_loan *loan, const struct cid *cid, bool pinned);
+
+/* From the borrower's thread, before it looks for the root's pin: true once no other pin/add or pin/rm of this CID runs
+ * on the node.  Repeat the call until then; the worker cancels its fetch.  None starts before the release, or the return
+ * of the loan.  The release tells the CID's task that blocks were imported.  A zeroed loan is fine. */
+bool worker_claim_root(const struct worker_loan *loan, const struct cid *cid);
+void worker_release_root(const struct worker_loan *loan, const struct cid *cid);
 
 /* The pin of an upload has met a corrupt block.  A zeroed loan is fine. */
 void worker_note_corrupt(const struct worker_loan *loan);
@@ -245,6 +255,29 @@ void worker_note_corrupt(const struct worker_loan *loan);
 /* From any thread: an upload was pinned on that peer's node with this size, so it needs no measuring.
  * 0: the size is unknown. */
 void worker_note_size(struct worker *w, uint32_t peer_no, const struct cid *cid, uint64_t bytes);
+
+struct delivery_news { /* of a server that brings the blocks of a CID */
+	struct cid cid;
+	uint64_t dag_bytes;  /* that it knows to be on the node */
+	uint64_t new_bytes;  /* of those: imported since its last news */
+	bool asks;           /* for a grant */
+	uint64_t next_bytes; /* of the block that needs it; 0: none has come yet */
+	bool is_whole;
+	int64_t pause_us; /* for which a source has asked it to wait */
+};
+
+struct grant_question { /* zeroed but for the first three members */
+	uint32_t peer_no;
+	struct delivery_news news;
+	struct wakeup *answered; /* may be NULL */
+	uint64_t granted;        /* bytes that may be imported; 0: the delivery must stop */
+	_Atomic bool is_answered;
+	TAILQ_ENTRY(grant_question) link;
+};
+
+/* From any thread: tells the CID's task that blocks were imported.  Each question must be withdrawn, answered or not. */
+void worker_ask_grant(struct worker *w, struct grant_question *question);
+void worker_withdraw(struct worker *w, struct grant_question *question);
 
 /* From any thread: drives one more node from now on.  The options are copied.  A URL that
  * makes no sense is logged and forgotten; so is a Kubo that another URL already names. */

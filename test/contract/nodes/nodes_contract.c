@@ -14,6 +14,7 @@
 #include "contract/remote/rig.h"
 #include "nodes/client.h"
 #include "nodes/local.h"
+#include "remote/agent/tunnels.h"
 #include "remote/hub/orders.h"
 #include "remote/hub/remote_nodes.h"
 
@@ -320,6 +321,72 @@ static void a_held_node_is_not_collected(void **state)
 	RIG_AWAIT(f->kubo.collections == 1 && is_in(f, GC_NONE));
 }
 
+struct holder { /* a server that gives its orders directly, on a clock of its own */
+	struct clock clock;
+	_Atomic int64_t now_us;
+	struct tunnels *tunnels;
+};
+
+static int64_t holder_now(struct clock *clock)
+{
+	return CONTAINER_OF(clock, struct holder, clock)->now_us;
+}
+
+static void drop_answer(void *ctx UNUSED, PbAnswer *answer UNUSED)
+{
+}
+
+static void order_after(struct holder *h, int64_t us, PbOrder order)
+{
+	h->now_us += us;
+	tunnels_order(h->tunnels, &order);
+	tunnels_tick(h->tunnels);
+}
+
+static void a_hold_ends_with_its_holder_whatever_others_do(void **state)
+{
+	struct fixture *f = *state;
+	struct holder h = { .clock.mono_us = holder_now, .now_us = 1 };
+	const unsigned collections = f->kubo.collections;
+	PbOrder lend = PINFOLD__V1__ORDER__INIT, renew, call;
+
+	h.tunnels = tunnels_new(f->rig->workers[0].worker, &h.clock, drop_answer, NULL);
+	lend.peer = f->peer;
+	lend.idle_us = 30 * US_PER_S;
+	renew = call = lend;
+	lend.kind = ORDER_KIND(LEND);
+	lend.handle = renew.loan = call.loan = 1;
+	renew.kind = ORDER_KIND(RENEW);
+	call.kind = ORDER_KIND(CALL);
+	call.handle = 2;
+	call.command = grpc_cstr("add?count");
+	call.content_type = grpc_cstr("application/octet-stream");
+	order_after(&h, 0, lend);
+	order_after(&h, 0, call); /* its body never ends */
+	assert_int_equal(nodes_collect(f->nodes, f->peer, false), WORKER_GC_ORDERED);
+	for (int i = 0; i < 5; i++)
+		order_after(&h, 20 * US_PER_S, renew);
+	usleep(5 * STEP_US);
+	assert_int_equal(f->kubo.collections, collections);
+	call.loan = 0;
+	for (call.handle = 3; call.handle < 5; call.handle++)
+		order_after(&h, 20 * US_PER_S, call);
+	RIG_AWAIT(f->kubo.collections > collections && is_in(f, GC_NONE));
+	tunnels_free(h.tunnels);
+}
+
+static void the_worker_answers_the_news_of_a_delivery(void **state)
+{
+	struct fixture *f = *state;
+	struct delivery_news news = { .cid = { .len = 36, .bytes = "\x01\x55\x12\x20" },
+				      .asks = true };
+	uint64_t granted = 1;
+	struct err err;
+
+	rig_check(node_link_deliver(f->link, &news, &granted, &err), &err);
+	assert_int_equal(granted, 0); /* nobody wants it */
+}
+
 static void state_and_orders_are_by_peer(void **state)
 {
 	struct fixture *f = *state;
@@ -441,6 +508,8 @@ int main(int argc, char **argv)
 		cmocka_unit_test(a_call_that_is_cancelled_during_a_step_blames_nobody),
 		cmocka_unit_test(commands_that_control_the_node_are_refused),
 		cmocka_unit_test(a_held_node_is_not_collected),
+		cmocka_unit_test(a_hold_ends_with_its_holder_whatever_others_do),
+		cmocka_unit_test(the_worker_answers_the_news_of_a_delivery),
 		cmocka_unit_test(state_and_orders_are_by_peer),
 		cmocka_unit_test(the_client_gives_results_in_order),
 		cmocka_unit_test(a_worker_gives_an_older_server_whole_objects),

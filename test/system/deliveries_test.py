@@ -1,0 +1,119 @@
+"""A delivery from a gateway is subject to the worker's limits, and only the worker pins it.  On real Kubo."""
+
+import os
+import threading
+import time
+
+import servers
+from fetch_limits_test import MB, used
+from origins_test import Gateway, WithNode, singly
+from scrub_test import add, block_file
+from servers import until
+from undo_test import get
+from upload_inputs_test import Block, car
+
+QUICK_RETRIES = {"worker_retry_min": "100ms", "worker_retry_max": "200ms"}
+
+
+def dag(leaves, size):
+    """The root comes first."""
+    blocks = [Block(size=size) for _ in range(leaves)]
+    return [Block(*blocks), *blocks]
+
+
+def serving(dags):
+    cars = {blocks[0].text: car(blocks[:1], *blocks) for blocks in dags}
+    return lambda cid, form: cars.get(cid, (404, {}))
+
+
+class Limits(WithNode):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.node.configure("Datastore.StorageMax", "100MB")
+        cls.node.restart()
+
+    def test_pins_over_a_quota_do_not_fill_the_node(self):
+        dags = [dag(12, 1 << 19) for _ in range(20)]
+        p, gateway = self.serve(planner_keep_free="1MiB"), Gateway(serving(dags))
+        key = p.owner_key("acme")
+        p.cli("owner", "set", "acme", "--max-bytes", "1MB")
+        for blocks in dags:
+            pin = p.pin(blocks[0].text, key, origin_urls=[gateway.url])
+            until(lambda pin=pin: p.status(pin, key) == "failed", "the quota stops it", 20)
+        self.assertLess(used(self.node), 20 * MB)
+        add(p, os.urandom(MB), "--wait")
+
+
+class Gateways(WithNode):
+    def test_a_pause_counts_as_no_attempt(self):
+        dags, lock = [[Block()] for _ in range(20)], threading.Lock()
+        answer, limit = serving(dags), {"left": 10, "until": 0}
+
+        def ten_then_a_pause(cid, form):
+            with lock:
+                if limit["left"] == 0:
+                    limit.update(left=10, until=time.monotonic() + 12)
+                if (wait := limit["until"] - time.monotonic()) > 0:
+                    return 429, {"Retry-After": int(wait) + 1}
+                limit["left"] -= 1
+            return answer(cid, form)
+
+        p, gateway = self.serve(worker_stall_timeout="3s", **QUICK_RETRIES), Gateway(ten_then_a_pause)
+        pins, attempts = [p.pin(blocks[0].text, origin_urls=[gateway.url]) for blocks in dags], set()
+
+        def are_pinned():
+            now = [get(p, pin) for pin in pins]
+            attempts.update(copy["attempts"] for pin in now for copy in pin["copies"])
+            return all(pin["status"] == "pinned" for pin in now)
+
+        until(are_pinned, "all are pinned", every=0.5)
+        self.assertEqual(attempts, {0})
+
+    def test_a_gateway_that_refuses_to_leave_out_duplicates_gets_one_request(self):
+        blocks = dag(10, 40)
+        whole, each = car(blocks[:1], *blocks, *blocks), singly(*blocks)
+
+        def answer(cid, form):
+            return each(cid, form) if form == "raw" or "dups=n" in gateway.requests[-1]["headers"]["Accept"] else whole
+
+        gateway = Gateway(answer)
+        self.await_pinned(self.serve().pin(blocks[0].text, origin_urls=[gateway.url]))
+        self.assertEqual(len(gateway.requests), 1)
+
+    def test_slow_origins_of_other_owners_give_way(self):
+        p, block, done = self.serve(), Block(), threading.Event()
+        self.addCleanup(done.set)
+        slow = Gateway(lambda *_: done.wait() and (404, {}))
+        for n in range(9):
+            p.pin(Block().text, p.owner_key(f"slow{n % 3}"), origin_urls=[slow.url])
+        until(lambda: len(slow.requests) >= 7, "they have all threads")
+        self.await_pinned(p.pin(block.text, origin_urls=[Gateway(singly(block)).url]), 45)
+
+    def test_a_denied_block_is_named(self):
+        p, blocks = self.serve(), dag(2, 40)
+        p.cli("deny", "add", blocks[2].text)
+        pin = p.pin(blocks[0].text, origin_urls=[Gateway(serving([blocks])).url])
+        until(lambda: "fetching" not in str(get(p, pin).get("origin_status", "fetching")), "the attempt has ended")
+        self.assertIn(f"{blocks[2].text} is on the deny list", str(get(p, pin)["origin_status"]))
+
+
+class Damage(WithNode):
+    def test_publishing_a_damaged_site_again_repairs_it_without_a_wait(self):
+        p, site = self.serve(worker_stall_timeout="1h"), self.dir / "site"
+        site.mkdir()
+        (site / "index.html").write_bytes(os.urandom(100))
+        p.cli("publish", site, "--name", "docs")
+        [pin] = p.ask("GET", "/v1/pins").json["pins"]
+        page = self.node.ipfs("cid", "base32", self.node.ipfs("refs", pin["cid"]).strip()).strip()
+        block_file(self.node, page).unlink()
+        self.node.restart()
+        until(lambda: p.ask("POST", f"/v1/pins/{pin['id']}/verify") and p.status(pin["id"]) != "pinned", "it is lost")
+        until(lambda: any(c["Active"] and c["Command"] == "dag/export" for c in self.node.rpc("diag/cmds").json),
+              "its repair waits for the block")
+        p.cli("publish", site, "--name", "docs", code=None)
+        self.await_pinned(pin["id"], 30)
+
+
+if __name__ == "__main__":
+    servers.main()
