@@ -77,6 +77,28 @@ void sim_check_room(struct sim *sim, unsigned node)
 			     (unsigned long long)fake_kubo_bytes(sim->kubos, node, NULL));
 }
 
+int64_t sim_fetch_time(const struct sim *sim, unsigned c, int64_t us)
+{
+	for (size_t i = 0; i < ARRAY_LEN(large) && sim->shape.limited; i++)
+		if (large[i].cid == c)
+			return (int64_t)(large[i].bytes / REPORT) * FAKE_KUBO_REPORT_US;
+	return us;
+}
+
+/* Only the first owner has ever asked for it, no node has had it, and no restore has made it an entry of lost+found. */
+void sim_check_delivery(struct sim *sim, unsigned node, unsigned c)
+{
+	const uint64_t bytes = fake_kubo_bytes(sim->kubos, node, sim->texts[c]);
+
+	if (sim->quota == 0 || sim->shape.restores || bytes <= 6 * MB)
+		return;
+	for (const struct wish *w = sim->wishes; w < sim->wishes + sim->n_wishes; w++)
+		if (w->cid == c && w->owner != 0)
+			return;
+	sim_violated(sim, "node %u: a delivery has brought %llu bytes of cid %u past a quota", node,
+		     (unsigned long long)bytes, c);
+}
+
 void sim_check_limit_report(struct sim *sim, const struct bus_msg *report)
 {
 	const unsigned c = sim_cid_of(sim, report->cid), node = sim_node_of_peer(report->sender_id);

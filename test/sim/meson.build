@@ -2,9 +2,11 @@
 sim_world = declare_dependency(
   link_with: static_library('sim_world',
     'check.c', 'check_deleted.c', 'check_found.c', 'check_lists.c', 'check_settings.c', 'check_usage.c', 'check_whole.c', 'fiber.c', 'limits.c', 'operator.c', 'process.c',
-    'restore.c', 'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'sim_merge.c', 'users.c', 'world.c',
-    include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing]),
-  include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing, allocator])
+    'restore.c', 'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'sim_merge.c', 'sim_relay.c', 'users.c', 'world.c',
+    include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing, role_relay]),
+  link_args: '-Wl,--wrap=gateway_fetch,--wrap=gateways_configured,--wrap=archive_read,--wrap=offsite_record_serves'
+    + ',--wrap=node_import_put,--wrap=block_read,--wrap=root_has_block',
+  include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing, role_relay, allocator])
 pinfold_sim = executable('pinfold-sim', 'main.c', 'scenarios.c', 'check_tenants.c', dependencies: sim_world,
   link_args: '-Wl,--wrap=shortlist_step')
 
@@ -67,6 +69,7 @@ test('sim keeps an edit after a late one with a wrong clock', pinfold_sim, args:
   suite: ['sim', 'more'], timeout: 300)
 test('sim limits fetches on a node with two workers', pinfold_sim, args: ['--seed', '2269'],
   suite: ['sim', 'more'], timeout: 300)
+test('sim charges a DAG that is held behind a direct order', pinfold_sim, args: ['--seed', '68'], suite: 'sim', timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',
   timeout: 0, is_parallel: false)
 # 100,000 seeds on two cores.

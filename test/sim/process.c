@@ -60,16 +60,18 @@ static struct shard_source shards_of(struct process *p)
 
 static struct replan_options replan_options(struct process *p)
 {
-	return (struct replan_options){ .store = p->store,
-					.bus = p->bus,
-					.clock = &p->clock,
-					.watch = p->watch,
-					.reservations = p->reservations,
-					.views = p->views,
-					.instance = p->instance,
-					.policy = p->sim->shape.guarded ? &guarded_policy
-									: &replan_policy,
-					.shards = shards_of(p) };
+	return (struct replan_options){
+		.store = p->store,
+		.bus = p->bus,
+		.clock = &p->clock,
+		.watch = p->watch,
+		.reservations = p->reservations,
+		.views = p->views,
+		.instance = p->instance,
+		.events = { .ctx = p, .waiting = p->relay ? sim_relay_hint : NULL },
+		.policy = p->sim->shape.guarded ? &guarded_policy : &replan_policy,
+		.shards = shards_of(p)
+	};
 }
 
 /* A role's step failed: the real loop logs it and tries again, and so do we. */
@@ -160,6 +162,24 @@ static void add_lanes(struct process *p)
 		add_role(p, "planner", run_planner)->lane = lane;
 		add_role(p, "reports", run_reports)->lane = lane;
 	}
+}
+
+static void run_relay(struct role_fiber *rf)
+{
+	STEP_LOOP(rf, sim_relay_step(rf->process->relay, &due));
+}
+
+static void run_relay_search(struct role_fiber *rf)
+{
+	STEP_LOOP(rf, sim_relay_search(rf->process->relay, &due, &err));
+}
+
+static void add_relay(struct process *p)
+{
+	p->relay = sim_relay_new(p, shards_of(p));
+	add_role(p, "relay", run_relay);
+	add_role(p, "relay", run_relay);
+	add_role(p, "relay search", run_relay_search);
 }
 
 static void run_ttl(struct role_fiber *rf)
@@ -303,7 +323,9 @@ static void run_worker(struct role_fiber *rf)
 	struct worker_site site = { 0 };
 	CLEANUP(worker_free) struct worker *w = make_worker(p, &site);
 
+	p->worker = w;
 	STEP_LOOP(rf, collect_now_and_then(p->sim, w) && worker_step(w, p->sim->now, &due, &err));
+	p->worker = NULL;
 }
 
 /* ---- processes ------------------------------------------------------------------------------ */
@@ -367,6 +389,8 @@ static void run_start(struct role_fiber *rf)
 			add_role(p, "user", sim_user);
 		if (sim->shape.sharded)
 			join_cluster(p);
+		if (sim->shape.relays)
+			add_relay(p);
 		add_lanes(p);
 		add_role(p, "reconciler", run_reconciler);
 		add_role(p, "ttl", run_ttl);
@@ -403,6 +427,7 @@ void sim_process_bury(struct sim *sim, struct process *p)
 		fiber_free(p->roles[i].fiber);
 	p->n_roles = 0;
 	reconciler_free(TAKE(p->reconciler));
+	sim_relay_free(TAKE(p->relay));
 	replan_role_free(TAKE(p->planner_role));
 	node_views_free(TAKE(p->views));
 	roster_free(p->members);
@@ -434,6 +459,7 @@ void sim_resume(struct sim *sim, struct role_fiber *rf)
 {
 	struct process *p = rf->process;
 
+	sim->running = rf;
 	sim->steps++;
 	sim->hash =
 		(sim->hash ^ (uint64_t)(p - sim->processes) ^ (uint64_t)sim->now) * 1099511628211u;

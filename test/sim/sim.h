@@ -20,6 +20,8 @@
  * Planners and reconcilers run in one to three lanes, each of which is a fiber.  In half of the worlds a
  * process merges its concurrent writes to one partition, which then fail or time out together.
  *
+ * In four worlds of eleven the cores run the relay, which alone can bring two of the CIDs (sim_relay.c).
+ *
  * Every bus message and worker call passes through its encoder, decoder and checks (lib/wire.h).  In a
  * quarter of the worlds billing runs, and the store is backed up and later restored (restore.c).
  * In half of those it is rolled back instead, without billing, and nobody marks it.
@@ -132,7 +134,9 @@ struct process {
 	struct node_views *views;
 	struct replan_role *planner_role; /* of a core; else NULL */
 	struct reconciler *reconciler;    /* likewise */
-	struct role_fiber roles[6 + 2 * SIM_LANES];
+	struct sim_relay *relay;          /* of a core in a world with deliveries; else NULL */
+	struct worker *worker;            /* of a worker that runs; else NULL */
+	struct role_fiber roles[9 + 2 * SIM_LANES];
 	unsigned n_roles, n_running;
 };
 
@@ -160,6 +164,7 @@ struct sim_shape {   /* what kind of world it is */
 	bool unnoticed; /* but not before the faults have stopped */
 	bool dies;      /* one node, for good */
 	bool limited;   /* see limits.c */
+	bool relays;    /* see sim_relay.c */
 	bool combined;  /* half of the users call the cores, which then plan from memory */
 };
 
@@ -216,6 +221,8 @@ struct sim {
 	struct sim_restore restore;
 	struct sim_changes changes;
 	int64_t began; /* mono */
+	struct role_fiber *running;
+	int64_t gateway_paused_until; /* mono */
 	unsigned next_key;
 	bool judging; /* sim_check() may find what is not at rest yet */
 	bool quiet;   /* the faults have stopped, users too */
@@ -362,11 +369,27 @@ void sim_watch_plans(struct sim *sim);
 void sim_make_limits(struct sim *sim);
 /* The node is within its limit. */
 void sim_check_room(struct sim *sim, unsigned node);
+/* The time that a fetch of CID `c` takes: `us` unless it is large. */
+int64_t sim_fetch_time(const struct sim *sim, unsigned c, int64_t us);
+/* A delivery has imported a block.  It does not pass a quota that is all that wants the content. */
+void sim_check_delivery(struct sim *sim, unsigned node, unsigned c);
 /* No limit refuses a lost pin whose blocks are all there. */
 void sim_check_limit_report(struct sim *sim, const struct bus_msg *report);
 /* The quota stops only first fetches of its owner.  Once that holds, it is lifted. */
 void sim_check_quota(struct sim *sim, const struct truth *truths,
 		     const uint32_t peer_nos[SIM_NODES]);
+
+/* ---- deliveries (sim_relay.c) ---- */
+/* Leaves two CIDs to the relay. */
+void sim_make_relayed(struct sim *sim);
+/* The relay of a core, and the steps of its roles. */
+struct sim_relay *sim_relay_new(struct process *p, struct shard_source shards);
+void sim_relay_free(struct sim_relay *relay); /* NULL is fine */
+bool sim_relay_step(struct sim_relay *relay, int64_t *due_us);
+bool sim_relay_search(struct sim_relay *relay, int64_t *due_us, struct err *err);
+/* A replan_events.waiting. */
+void sim_relay_hint(void *process, struct slice cid, const struct wanted_request *requests,
+		    size_t n);
 
 /* ---- lost+found (check_found.c) ---- */
 /* Finds the pins that the restored `store` does not explain. */

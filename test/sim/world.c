@@ -43,6 +43,8 @@ struct sim_shape sim_some_shape(struct sim *sim)
 	shape.unnoticed = shape.rots && sim->seed % 2 == 1;
 	shape.dies = rand_below(r, 4) == 0;
 	shape.limited = sim->seed % 7 < 2;
+	shape.relays = sim->seed % 11 == 6 ||
+		       sim->seed % 11 >= 8; /* none of the seeds that have a test of their own */
 	shape.combined = sim->seed % 3 != 0;
 	return shape;
 }
@@ -83,6 +85,8 @@ void sim_make_content(struct sim *sim)
 		sim_provide_root(sim, SIM_CIDS - 1);
 	if (sim->shape.limited)
 		sim_make_limits(sim);
+	if (sim->shape.relays)
+		sim_make_relayed(sim);
 }
 
 /* Which worker has which node: one each, or as it falls; some nodes twice, at one worker
