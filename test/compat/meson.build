@@ -29,7 +29,7 @@ foreach name, t : {
     depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,
     suite: t[1], timeout: 1800, priority: 20)
 endforeach
-foreach name, class : {'rolling': 'Rolling', 'rolling_ab974c57': 'FromSchema7', 'rolling_eafb001b': 'FromSchema6'}
+foreach name, class : {'rolling': ['Rolling', 'Deliveries'], 'rolling_ab974c57': 'FromSchema7', 'rolling_eafb001b': 'FromSchema6'}
   test('compat/' + name, test_python, args: [files('rolling_test.py'), class], depends: pinfold, env: compat_env,
     suite: ['system', 'once', name == 'rolling' ? 'more' : 'full'], timeout: 900, priority: 20)
 endforeach

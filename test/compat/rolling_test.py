@@ -1,13 +1,19 @@
 #!/usr/bin/env python3
 """A server of an earlier release and one of this share a keyspace on Cassandra while clients write through both.
 
-usage: rolling_test.py Rolling|FromSchema7|FromSchema6
+usage: rolling_test.py Rolling|Deliveries|FromSchema7|FromSchema6
 """
 
+from unittest import mock
+
 import servers
+from deliveries_test import dag, serving
 from distributed import Member, Worker, flags
 from many_servers_test import COPIES, Balancer, Faults, RealWriter, replication
+from origins_test import Gateway
 from servers import say, until
+
+from offsite import OffsiteStory
 
 
 class Upgrade(Faults):
@@ -104,6 +110,37 @@ class Rolling(Upgrade):
         self.upgrade_under_load(old, previous)
         self.roll_back(old, previous)
         self.end_and_check(old)
+
+
+class Deliveries(OffsiteStory):
+    """A worker of the previous release grants nothing, and a server of it asks for nothing."""
+
+    def fetch_and_restore(self, server_program, worker_program):
+        with mock.patch.object(servers, "PROGRAM", server_program):
+            p = self.p = servers.Pinfold(self.home, config=str(self.config), origins_allow="127.0.0.0/8").start()
+        self.addCleanup(p.stop)
+        worker = Worker(self.home / "worker", [p.url], p.owner_key("ops", "worker"), [self.node.url])
+        worker.command[0] = worker_program
+        self.addCleanup(worker.start().stop)
+        until(lambda: [peer["up"] for peer in p.peers()] == [True], "the node is up")
+        blocks = dag(12, 1 << 19)  # more than the first grant
+        fetched = p.pin(blocks[0].text, origin_urls=[Gateway(serving([blocks])).url])
+        until(lambda: p.status(fetched) == "pinned", "the gateway's content is pinned")
+        until(lambda: self.node.pinned(blocks[0].text), "Kubo has its pin")  # a second pin/add may remove it briefly
+        pin = self.add(600_000)
+        self.sync()
+        self.lose(pin)
+        self.await_bytes(pin)
+        until(lambda: self.node.pinned(pin["cid"]), "Kubo has the restored pin")
+
+    def test_an_old_server_and_a_new_worker(self):
+        self.fetch_and_restore(servers.released_program(), servers.PROGRAM)
+
+    def test_a_new_server_and_an_old_worker(self):
+        self.fetch_and_restore(servers.PROGRAM, servers.released_program())
+
+    def test_a_new_server_and_a_new_worker(self):
+        self.fetch_and_restore(servers.PROGRAM, servers.PROGRAM)
 
 
 class FromSchema7(Upgrade):
