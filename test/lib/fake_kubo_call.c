@@ -180,8 +180,9 @@ static void advance_add(struct call *call, int64_t now_us)
 	const struct cid_set *contents = &call->client->fake->contents;
 	const struct content c = content_of(contents, call->op.cid);
 	struct item *item = fake_node_item(node_of(call), call->op.cid);
+	const bool gets_root = item->fetch_us >= 0 || item->arrived > 0;
 
-	if (!c.is_large || item->local || (call->op.type == KUBO_DIRECT && item->fetch_us >= 0)) {
+	if (!c.is_large || item->local || (call->op.type == KUBO_DIRECT && gets_root)) {
 		finish_add(call, now_us);
 		return;
 	}
