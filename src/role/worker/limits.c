@@ -53,6 +53,17 @@ static bool may_have_filled(const struct node *node)
 	       most_used(node) >= node->capacity_bytes;
 }
 
+/* Uploads and a second worker fill the node too, and this worker sees their bytes only in a measurement. */
+static bool needs_measuring(const struct node *node)
+{
+	const uint64_t unmeasured = node->limits.walked - node->limits.measured;
+
+	if (node->measured_at == 0)
+		return true;
+	return node->capacity_bytes > 0 && unmeasured > 0 &&
+	       most_used(node) + unmeasured >= node->capacity_bytes;
+}
+
 int64_t limits_next_start(const struct node *node)
 {
 	const struct node_room room = { .capacity = node->capacity_bytes, .used = most_used(node) };
@@ -353,5 +364,5 @@ bool limits_step(struct node *node, int64_t *due_us, struct err *err)
 	}
 	if (limits->walked == limits->asked)
 		return true;
-	return (node->measured_at > 0 && !may_have_filled(node)) || node_measure(node, err);
+	return !needs_measuring(node) || node_measure(node, err);
 }
