@@ -35,14 +35,32 @@ class Limits(WithNode):
 
     def test_pins_over_a_quota_do_not_fill_the_node(self):
         dags = [dag(12, 1 << 19) for _ in range(20)]
-        p, gateway = self.serve(planner_keep_free="1MiB"), Gateway(serving(dags))
+        p, gateway, before = self.serve(planner_keep_free="1MiB"), Gateway(serving(dags)), used(self.node)
         key = p.owner_key("acme")
         p.cli("owner", "set", "acme", "--max-bytes", "1MB")
         for blocks in dags:
             pin = p.pin(blocks[0].text, key, origin_urls=[gateway.url])
             until(lambda pin=pin: p.status(pin, key) == "failed", "the quota stops it", 20)
-        self.assertLess(used(self.node), 20 * MB)
+        self.assertLess(used(self.node) - before, 20 * MB)
         add(p, os.urandom(MB), "--wait")
+
+    def test_parts_from_several_origins_count_together(self):
+        p, parts, before = self.serve(planner_keep_free="1MiB"), [dag(3, MB) for _ in range(10)], used(self.node)
+        key, root = p.owner_key("acme"), Block(*[part[0] for part in parts])
+        p.cli("owner", "set", "acme", "--max-bytes", "1MB")
+
+        def origin(part):
+            reply = [car([root], root, *part)]
+            return Gateway(lambda _, form: reply.pop() if reply and form == "car" else (404, {})).url
+
+        pin = p.pin(root.text, key, origin_urls=[origin(part) for part in reversed(parts)])
+
+        def has_ended():
+            status = str(p.ask("GET", f"/v1/pins/{pin}", key=key).json.get("origin_status"))
+            return "no more blocks" in status or "sent the content" in status
+
+        until(has_ended, "the fetch has ended", 30)
+        self.assertLess(used(self.node) - before, 12 * MB)
 
 
 class Gateways(WithNode):
@@ -70,6 +88,11 @@ class Gateways(WithNode):
         until(are_pinned, "all are pinned", every=0.5)
         self.assertEqual(attempts, {0})
 
+    def test_a_gateway_that_only_asks_for_pauses_has_failed(self):
+        p, busy = self.serve(worker_stall_timeout="2s", **QUICK_RETRIES), Gateway(lambda *_: (429, {"Retry-After": 1}))
+        pin = p.pin(Block().text, origin_urls=[busy.url])
+        until(lambda: any(copy["attempts"] > 1 for copy in get(p, pin)["copies"]), "attempts are counted", 40)
+
     def test_a_gateway_that_refuses_to_leave_out_duplicates_gets_one_request(self):
         blocks = dag(10, 40)
         whole, each = car(blocks[:1], *blocks, *blocks), singly(*blocks)
@@ -81,6 +104,15 @@ class Gateways(WithNode):
         self.await_pinned(self.serve().pin(blocks[0].text, origin_urls=[gateway.url]))
         self.assertEqual(len(gateway.requests), 1)
 
+    def test_a_denied_block_is_named(self):
+        p, blocks = self.serve(), dag(2, 40)
+        p.cli("deny", "add", blocks[2].text)
+        pin = p.pin(blocks[0].text, origin_urls=[Gateway(serving([blocks])).url])
+        until(lambda: "fetching" not in str(get(p, pin).get("origin_status", "fetching")), "the attempt has ended")
+        self.assertIn(f"{blocks[2].text} is on the deny list", str(get(p, pin)["origin_status"]))
+
+
+class Turns(WithNode):
     def test_slow_origins_of_other_owners_give_way(self):
         p, block, done = self.serve(), Block(), threading.Event()
         self.addCleanup(done.set)
@@ -90,12 +122,23 @@ class Gateways(WithNode):
         until(lambda: len(slow.requests) >= 7, "they have all threads")
         self.await_pinned(p.pin(block.text, origin_urls=[Gateway(singly(block)).url]), 45)
 
-    def test_a_denied_block_is_named(self):
-        p, blocks = self.serve(), dag(2, 40)
-        p.cli("deny", "add", blocks[2].text)
-        pin = p.pin(blocks[0].text, origin_urls=[Gateway(serving([blocks])).url])
-        until(lambda: "fetching" not in str(get(p, pin).get("origin_status", "fetching")), "the attempt has ended")
-        self.assertIn(f"{blocks[2].text} is on the deny list", str(get(p, pin)["origin_status"]))
+    def test_slow_fetches_give_way_although_the_node_has_some_of_their_blocks(self):
+        p, block, shared = self.serve(), Block(), [dag(11, 40) for _ in range(4)]
+        for blocks in shared:
+            self.await_pinned(p.pin(blocks[0].text, origin_urls=[Gateway(serving(shared)).url]))
+        roots, served = [], []
+        for _ in range(9):
+            mixed = [[leaf for old in blocks[1:] for leaf in (old, Block())] for blocks in shared]
+            folders = [Block(*leaves) for leaves in mixed]
+            roots.append(Block(*folders))
+            served += [roots[-1], *folders, *(leaf for leaves in mixed for leaf in leaves)]
+        each = singly(*served)
+        slow = Gateway(lambda cid, form: time.sleep(2 * (form == "raw")) or each(cid, form))
+        keys = [p.owner_key(f"slow{n}") for n in range(3)]
+        for n, root in enumerate(roots):
+            p.pin(root.text, keys[n % 3], origin_urls=[slow.url])
+        until(lambda: len(slow.requests) >= 28, "they have all threads")
+        self.await_pinned(p.pin(block.text, origin_urls=[Gateway(singly(block)).url]), 45)
 
 
 class Damage(WithNode):

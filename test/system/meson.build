@@ -95,7 +95,7 @@ foreach name, t : {
   'origins': ['origins_test.py', ['Replies', 'Lists'], ['once']],
   'origins_real': ['origins_test.py', ['Operating', 'RealGateways'], ['once', 'more']],
   'origins_neighbours': ['origins_test.py', ['Neighbours'], ['once', 'more']],
-  'deliveries': ['deliveries_test.py', ['Limits', 'Gateways', 'Damage'], ['once', 'more']],
+  'deliveries': ['deliveries_test.py', ['Limits', 'Gateways', 'Turns', 'Damage'], ['once', 'more']],
   'origins_large': ['origins_test.py', ['LargeFile'], ['once', 'full']],
   'offsite': ['offsite_test.py', ['Basics'], ['once']],
   'kubo_tool': ['kubo_tool_test.py', [], ['once', 'more']],

@@ -7,10 +7,16 @@
 #include "base/wakeup.h"
 #include "model/origin_url.h"
 
-#define REDIRECTS_MAX 5
-#define PAUSES_MAX    1000
-#define PAUSE_MAX_US  US_PER_DAY
-#define SLEEP_MAX_US  (10 * US_PER_S) /* for a longer pause, the fetch gives up its thread */
+#define REDIRECTS_MAX       5
+#define PAUSES_MAX          1000
+#define PAUSE_MAX_US        US_PER_DAY
+#define SLEEP_MAX_US        (10 * US_PER_S) /* for a longer pause, the fetch gives up its thread */
+#define PAUSES_IN_A_ROW_MAX 5               /* further ones are obeyed, but count as failures */
+
+struct pause {
+	int64_t until_us;  /* mono */
+	unsigned in_a_row; /* without another reply in between */
+};
 
 struct gateways {
 	struct gateways_options options;
@@ -18,7 +24,7 @@ struct gateways {
 	struct gateway *configured;
 	struct fetcher *trusting, *checking;
 	pthread_mutex_t lock;
-	struct map pauses; /* the monotonic time until which a site has asked for no requests */
+	struct map pauses; /* struct pause, by site */
 };
 
 static bool check_address(const void *destinations, const struct ip *ip, uint16_t port,
@@ -97,28 +103,51 @@ static const char *token_header(const struct gateways *all, const char *url, str
 	return NULL;
 }
 
-static void note_pause(struct gateways *all, const char *site, int64_t pause_us)
+/* Notes the pause that a reply asks for, which may be 0.  Returns it, unless the site does nothing but ask for pauses. */
+static int64_t note_reply(struct gateways *all, const char *site, int64_t pause_us)
 {
-	int64_t *until_us;
+	const int64_t now_us = clock_mono_us(all->options.clock);
+	struct pause *pause;
+	bool is_excused;
 
 	pthread_mutex_lock(&all->lock);
-	if (all->pauses.n >= PAUSES_MAX)
-		map_remove(&all->pauses, map_first(&all->pauses));
-	until_us = map_ensure(&all->pauses, slice_str(site), sizeof(*until_us));
-	*until_us = clock_mono_us(all->options.clock) + pause_us;
+	pause = map_get(&all->pauses, slice_str(site));
+	if (!pause && pause_us > 0) {
+		if (all->pauses.n >= PAUSES_MAX)
+			map_remove(&all->pauses, map_first(&all->pauses));
+		pause = map_ensure(&all->pauses, slice_str(site), sizeof(*pause));
+	}
+	if (pause_us > 0) {
+		pause->in_a_row += now_us >= pause->until_us;
+		pause->until_us = now_us + pause_us;
+	} else if (pause) {
+		pause->in_a_row = 0;
+	}
+	is_excused = pause && pause->in_a_row <= PAUSES_IN_A_ROW_MAX;
 	pthread_mutex_unlock(&all->lock);
+	return is_excused ? pause_us : 0;
+}
+
+static int64_t pause_of(const struct fetch_reply *reply)
+{
+	if (reply->retry_after_us <= 0 || (reply->status != 429 && reply->status != 503))
+		return 0;
+	return reply->retry_after_us < PAUSE_MAX_US ? reply->retry_after_us : PAUSE_MAX_US;
 }
 
 static bool await_pause(struct gateways *all, const char *site, int64_t *pause_us, struct err *err)
 {
-	const int64_t *until_us;
+	struct pause pause = { 0 };
+	const struct pause *known;
 	int64_t left_us;
 
 	pthread_mutex_lock(&all->lock);
-	until_us = map_get(&all->pauses, slice_str(site));
-	left_us = until_us ? *until_us - clock_mono_us(all->options.clock) : 0;
+	known = map_get(&all->pauses, slice_str(site));
+	if (known)
+		pause = *known;
 	pthread_mutex_unlock(&all->lock);
-	*pause_us = left_us > SLEEP_MAX_US ? left_us : 0;
+	left_us = known ? pause.until_us - clock_mono_us(all->options.clock) : 0;
+	*pause_us = left_us > SLEEP_MAX_US && pause.in_a_row <= PAUSES_IN_A_ROW_MAX ? left_us : 0;
 	if (left_us > SLEEP_MAX_US)
 		return err_set(err, ERR_EXHAUSTED,
 			       "the gateway has asked to wait for %" PRId64 " s",
@@ -166,15 +195,14 @@ enum gateway_outcome gateways_get(struct gateways *all, const struct gateway *ga
 			site = arena_printf(mem, "%.*s %s", SLICE_FMT(gateway->owner), site);
 		if (!await_pause(all, site, request->pause_us, why))
 			return GATEWAY_UNUSABLE;
-		if (!fetch_url(is_trusted ? all->trusting : all->checking, &get, mem, &reply, why))
+		if (!fetch_url(is_trusted ? all->trusting : all->checking, &get, mem, &reply,
+			       why)) {
+			if (reply.status == 200)
+				(void)note_reply(all, site, 0);
 			return reply.is_transient || reply.status == 200 ? GATEWAY_TRANSIENT
 									 : GATEWAY_UNUSABLE;
-		if (reply.retry_after_us > 0 && (reply.status == 429 || reply.status == 503)) {
-			*request->pause_us = reply.retry_after_us < PAUSE_MAX_US
-						     ? reply.retry_after_us
-						     : PAUSE_MAX_US;
-			note_pause(all, site, *request->pause_us);
 		}
+		*request->pause_us = note_reply(all, site, pause_of(&reply));
 		if (reply.status / 100 != 3 || !reply.location)
 			return outcome_of(&reply, why);
 		get.url = reply.location;

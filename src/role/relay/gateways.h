@@ -41,8 +41,8 @@ struct gateway_request {
 	bool (*take)(void *ctx, struct slice bytes, struct err *err);
 	bool (*goes_on)(void *ctx, struct err *err);
 	void *ctx;
-	int64_t *
-		pause_us; /* becomes what is left of a pause that the gateway has asked for, or 0 */
+	/* Becomes what is left of a pause that the gateway has asked for, or 0. */
+	int64_t *pause_us;
 };
 
 /* Makes one GET.  *why is set unless it was answered, and never has text of the reply. */

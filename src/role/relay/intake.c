@@ -72,7 +72,8 @@ bool intake_ask(struct intake *in, uint64_t next_bytes, struct err *err)
 	if (granted > 0)
 		return true;
 	err_set(err, ERR_EXHAUSTED,
-		"the owner's quota or the node's room allows no more blocks now");
+		"the node accepts no more blocks now, for example because of the quota or its "
+		"room");
 	return stop(in, err);
 }
 
@@ -161,14 +162,20 @@ static bool read_local(struct intake *in, const struct cid *cid, struct buf *out
 bool intake_find(struct intake *in, const struct cid *cid, struct buf *out, bool *has,
 		 struct err *err)
 {
+	struct clock *clock = in->delivery->options->docs.clock;
 	enum block_state state;
+	int64_t began_at;
 
-	if (!intake_goes_on(in, err) || !read_local(in, cid, out, &state, err))
+	if (!intake_goes_on(in, err))
+		return false;
+	began_at = clock_mono_us(clock);
+	if (!read_local(in, cid, out, &state, err))
 		return false;
 	*has = state == BLOCK_GOOD;
-	if (*has) /* each turn begins with a walk of what has arrived */
-		in->turn_began_at = clock_mono_us(in->delivery->options->docs.clock);
-	return true;
+	/* Each turn begins with a walk of what has arrived, which may take longer than the turn. */
+	if (*has)
+		in->turn_began_at += clock_mono_us(clock) - began_at;
+	return in->dag_bytes <= in->allowance || intake_ask(in, 0, err);
 }
 
 /* Kubo never overwrites a block, and a worker deletes a corrupt one only if a good one exists (rule R17). */

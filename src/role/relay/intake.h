@@ -21,7 +21,7 @@ struct intake {
 	/* Why no source can go on.  ERR_EXHAUSTED is a limit, and ERR_CANCELED means that no block is needed any more. */
 	struct err failure;
 	bool met_denied_block, has_yielded;
-	int64_t turn_began_at; /* mono; when it last found a block on the node */
+	int64_t turn_began_at; /* mono; moved on by the time spent on blocks that the node has */
 	int64_t review_at;     /* mono */
 };
 

@@ -122,8 +122,10 @@ struct relay_retry relay_retry_after(struct relay_retry before, struct delivery_
 		next = (struct relay_retry){ .attempts = 1, .delay_us = US_PER_S };
 	} else {
 		next.delay_us = backoff_delay(delays, next.attempts++);
+		/* The gateways that lack the content are asked again too. */
 		if (result.pause_us > 0 && result.pause_us < next.delay_us)
-			next.delay_us = result.pause_us;
+			next.delay_us =
+				result.pause_us > delays.first ? result.pause_us : delays.first;
 	}
 	return next;
 }
