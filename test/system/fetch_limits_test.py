@@ -225,17 +225,17 @@ class Collections(WithProvider):
         self.collect(self.node)
         self.assertEqual([self.node.has(cid) for cid in (cid_of(junk), *arrived)], [False, True, True, True])
 
-    def test_a_rotten_inner_block_costs_only_what_lies_below_it(self):
+    def test_a_corrupt_inner_block_costs_only_what_lies_below_it(self):
         p, leaves = self.serve(self.own), [os.urandom(100) for _ in range(2)]
         inner = directory_block((0x55, leaves[1]))
         root = directory_block((0x55, leaves[0]), (0x70, inner), (0x55, os.urandom(9)))
         kept, below = (put(self.node, data) for data in leaves)
-        rotten = put(self.node, inner, "dag-pb")
+        damaged = put(self.node, inner, "dag-pb")
         pin = p.pin(put(self.node, root, "dag-pb"))
         until(lambda: self.errors(pin), "its fetch has stalled")
-        corrupt(self.node, rotten)
+        corrupt(self.node, damaged)
         self.collect(self.node)
-        self.assertEqual([self.node.has(cid) for cid in (kept, rotten, below)], [True, False, False])
+        self.assertEqual([self.node.has(cid) for cid in (kept, damaged, below)], [True, False, False])
 
     def test_a_car_saves_what_has_arrived_during_the_first_attempt(self):
         p, data, car = self.serve(self.own, worker={"worker_stall_timeout": "1h"}), os.urandom(20), self.dir / "a.car"

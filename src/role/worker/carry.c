@@ -129,7 +129,7 @@ static bool changes_own_pin(const struct kubo_op *op)
 	return !op->cid && (op->kind == KUBO_PIN_ADD || op->kind == KUBO_PIN_RM);
 }
 
-/* A task that an upload keeps from its call is woken when that has pinned. */
+/* While an upload is pinning the root, the task may not change that pin.  It is woken afterwards. */
 static bool start(struct node *node, struct task *t, struct kubo_op op, struct err *err)
 {
 	void *lock = changes_own_pin(&op) ? pin_lock_take(node, &t->cid) : NULL;
