@@ -145,7 +145,7 @@ static bool send_blocks(struct intake *in, const struct cid *cid, struct err *er
 			return err_set(err, ERR_UNAVAILABLE, "the source has broken off");
 		if (!intake_put(in, &(struct car_block){ .cid = *cid, .data.len = bytes }, err))
 			return false;
-	} while (bytes > 0 && in->mode == PIN_RECURSIVE && !in->is_repair);
+	} while (bytes > 0 && in->mode == PIN_RECURSIVE);
 	return true;
 }
 
