@@ -264,7 +264,7 @@ static void fail(struct task *t, struct move *m, enum copy_failure failure, cons
 		mark_damaged(t, m, "the node has lost the pin and its blocks");
 	end_attempt(t);
 	t->pin.rescue = false;
-	if (failure == FAILURE_DENIED) /* nobody waits for it to be restored */
+	if (failure == FAILURE_DENIED) /* denied content is not restored */
 		t->pin.missing = false;
 	else
 		m->action.notes |= NOTE_FAILED;
@@ -1383,7 +1383,7 @@ static void take_requests(struct task *t, const struct bus_msg *msg)
 		order->origins.at[i] = keep(msg->origins.at[i]);
 }
 
-/* The order is under way.  Somebody may have asked for it since: his origins may be what was missing. */
+/* The assignment is already in progress.  A newer request may add origins that have the missing blocks. */
 static void on_same_order(struct task *t, struct move *m, const struct bus_msg *msg)
 {
 	const bool is_root_new = msg->root_first && !t->order.root_first && !t->pin.holds_root;
