@@ -46,6 +46,22 @@ class Comparison(WithSnapshots):
         self.assertEqual([len(self.files(pin)) for pin in later], [3, 3])
         self.assertEqual(self.check()["intact"], 3)
 
+    def test_a_removal_that_discovers_a_rollback_does_not_block_the_comparison(self):
+        p = self.serve()
+        self.add()
+        self.sync()
+        p.stop()
+        earlier = self.snapshot()
+        p.start()  # renews the mark of the writer
+        removed = self.add()
+        self.sync()
+        p.unpin(removed["id"])
+        self.sync()
+        part = self.files(removed, ".car")[0]
+        self.roll_back(earlier | {part: self.place.read(part)})
+        p.cli("offsite", "rm", removed["cid"], "--timeout", "30s")
+        self.assertEqual(self.files(removed), [])
+
     def test_a_sync_names_the_cid_that_no_node_can_replace(self):
         p, pin = self.serve(), self.add()
         self.sync()

@@ -12,6 +12,7 @@ struct visit {
 	char text[CID_TEXT_MAX];
 	struct arena *mem;
 	unsigned job_flags;
+	bool keeps_order; /* a removal that must wait */
 	struct inspection seen;
 	uint32_t stamp;             /* when the visit began */
 	struct object_page present; /* the parts that need not be written */
@@ -269,9 +270,15 @@ static bool needs_survey(const struct visit *v)
 	return seen->plan.writes && seen->view.record.files != FILES_NONE;
 }
 
+/* The order is kept meanwhile, but its job must end: a comparison that delays deletions waits for that job. */
+static bool removal_waits(const struct inspection *seen)
+{
+	return seen->view.only_reads || seen->view.delays_deletions;
+}
+
 static bool may_remove(const struct inspection *seen)
 {
-	return !seen->plan.is_wanted && seen->view.may_delete && !seen->view.only_reads;
+	return !seen->plan.is_wanted && seen->view.may_delete && !removal_waits(seen);
 }
 
 static bool carry_out(struct visit *v, enum offsite_action order, struct err *err)
@@ -281,6 +288,7 @@ static bool carry_out(struct visit *v, enum offsite_action order, struct err *er
 	if (!inspect(v, err))
 		return false;
 	v->stamp = seen->stamp;
+	v->keeps_order = order == ORDER_REMOVE && removal_waits(seen);
 	if (order == ORDER_REMOVE && may_remove(seen))
 		return delete_files(v, true, err);
 	if ((order == ORDER_CHECK || needs_survey(v)) && !survey(v, order == ORDER_CHECK, err))
@@ -308,9 +316,6 @@ bool keeper_visit(struct keeper *k, const struct cid *cid, unsigned job_flags, s
 		return false;
 	if (!carry_out(&v, order.action, err))
 		return false;
-	if (order.action == ORDER_REMOVE &&
-	    v.seen.view.only_reads) /* it waits until this installation writes again */
-		return true;
-	return order.action == ORDER_SCAN ||
+	return v.keeps_order || order.action == ORDER_SCAN ||
 	       offsite_order_done(&k->options.docs, key, order.at, err);
 }
