@@ -284,6 +284,12 @@ void task_tell(struct node *node, struct task *t, struct task_event event)
 		log_err(LOG_WARN, &err, "cannot report a copy");
 }
 
+void node_tell_all(struct node *node, enum task_event_kind kind)
+{
+	FOR_EACH_TASK (t, &node->journal)
+		task_tell(node, t, (struct task_event){ .kind = kind });
+}
+
 bool node_done(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
 	struct task_event event = { .kind = EVENT_DONE, .done = done };

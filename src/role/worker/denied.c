@@ -3,7 +3,7 @@
 #include "planning/wanted.h"
 #include "role/worker/node.h"
 
-#define JUDGE_SLOTS 256 /* of the journal in one step; each has one task or so */
+#define JUDGE_TASKS 256 /* in one step */
 
 bool node_is_denied(struct node *node, const struct task *t, const char **why, struct err *err)
 {
@@ -21,13 +21,6 @@ bool node_is_denied(struct node *node, const struct task *t, const char **why, s
 	return true;
 }
 
-/* A whole round from where it stands: a list that changes all the time must not keep it from the
- * end of the journal. */
-static void judge_all(struct node *node)
-{
-	node->judge_left = node->judge_slots = node->journal.n_slots;
-}
-
 bool worker_watch_deny_list(struct worker *w, int64_t *due_us, struct err *err)
 {
 	int64_t now = clock_mono_us(w->options.clock);
@@ -43,7 +36,7 @@ bool worker_watch_deny_list(struct worker *w, int64_t *due_us, struct err *err)
 		return true;
 	w->deny_changes = n;
 	for (unsigned i = 0; i < w->n_nodes; i++)
-		judge_all(w->nodes[i]);
+		w->nodes[i]->judge_again = true;
 	return true;
 }
 
@@ -62,36 +55,28 @@ bool node_judge(struct node *node, struct task *t, struct err *err)
 	return true;
 }
 
-/* One entry that cannot be read holds no other task up: its own fetch asks again. */
-static bool judge_slot(struct node *node, size_t slot, struct err *err)
-{
-	for (struct task *t = node->journal.slots[slot]; t; t = t->next) {
-		if (node_judge(node, t, err))
-			continue;
-		if (!row_at_fault(err))
-			return false;
-		log_err(LOG_ERROR, err, "skipping an unreadable deny list entry");
-	}
-	return true;
-}
-
+/* A round ends before the next begins, or a list that changes all the time would keep it from the last tasks. */
 int64_t node_judge_tasks(struct node *node)
 {
-	int64_t now = node_mono_us(node);
-	struct err err = { 0 };
+	const int64_t now = node_mono_us(node);
+	struct journal *j = &node->journal;
+	struct err err;
 
-	if (node->judge_left > 0 && node->judge_slots != node->journal.n_slots)
-		judge_all(node); /* it was widened, and tasks are elsewhere */
-	if (node->judge_left == 0 || now < node->judge_at)
-		return node->judge_left == 0 ? INT64_MAX : node->judge_at;
-	for (int i = 0; i < JUDGE_SLOTS && node->judge_left > 0; i++) {
-		node->judge_slot &= node->judge_slots - 1;
-		if (!judge_slot(node, node->judge_slot, &err)) {
+	if (!j->cursor && node->judge_again) {
+		j->cursor = map_first(&j->tasks);
+		node->judge_again = false;
+	}
+	if (j->cursor && now < node->judge_at)
+		return node->judge_at;
+	for (int i = 0; i < JUDGE_TASKS && j->cursor; i++, j->cursor = map_next(j->cursor)) {
+		if (node_judge(node, j->cursor, &err))
+			continue;
+		if (!row_at_fault(&err)) {
 			log_err(LOG_WARN, &err, "cannot read the deny list");
 			return node->judge_at = now + node->worker->policy.heartbeat_us;
 		}
-		node->judge_slot++;
-		node->judge_left--;
+		/* The task's own fetch asks again. */
+		log_err(LOG_ERROR, &err, "skipping an unreadable deny list entry");
 	}
-	return node->judge_left > 0 ? now : INT64_MAX;
+	return j->cursor || node->judge_again ? now : INT64_MAX;
 }

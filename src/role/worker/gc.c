@@ -123,22 +123,17 @@ static void compare_first(struct node *node)
 	node->compare_at = 0;
 }
 
-static void recount(void *ctx, struct task *t)
-{
-	struct task_counts *counts = ctx;
-
-	counts->rescue += t->pin.rescue;
-	counts->untried += t->pin.untried;
-	counts->missing += t->pin.missing;
-	counts->damaged += task_is_damaged(t);
-}
-
 /* With a count that is too low, a collection would delete the blocks of a lost pin. */
 static void assert_counts(struct node *node)
 {
 	struct task_counts counts = { 0 };
 
-	journal_each(&node->journal, recount, &counts);
+	FOR_EACH_TASK (t, &node->journal) {
+		counts.rescue += t->pin.rescue;
+		counts.untried += t->pin.untried;
+		counts.missing += t->pin.missing;
+		counts.damaged += task_is_damaged(t);
+	}
 	assert(counts.rescue == node->counts.rescue);
 	assert(counts.untried == node->counts.untried);
 	assert(counts.missing == node->counts.missing);

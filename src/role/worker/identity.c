@@ -8,9 +8,11 @@
 
 /* ---- who a node is -------------------------------------------------------------------- */
 
-static void remove_turn(void *ctx UNUSED, struct task *t)
+static void drop_tasks(struct node *node)
 {
-	node_leave_turn(t);
+	FOR_EACH_TASK (t, &node->journal)
+		node_leave_turn(t);
+	journal_clear(&node->journal);
 }
 
 static void free_addresses(struct node *node)
@@ -23,10 +25,9 @@ static void free_addresses(struct node *node)
 
 void node_deinit(struct node *node)
 {
-	journal_each(&node->journal, remove_turn, node);
+	drop_tasks(node);
 	turn_deinit(&node->turn);
 	turn_deinit(&node->removals);
-	journal_deinit(&node->journal);
 	map_free(&node->unmeasured);
 	inventory_free(node->inventory);
 	free_addresses(node);
@@ -62,9 +63,7 @@ static void drop_work(struct node *node)
 		call->orphan = true;
 		kubo_cancel(w->options.kubo, call->id);
 	}
-	journal_each(&node->journal, remove_turn, node);
-	journal_deinit(&node->journal);
-	journal_init(&node->journal, rand_u64(node->worker->options.rand));
+	drop_tasks(node);
 	LIST_INIT(&node->running);
 	node->n_calls = node->n_fetching = node->n_patient = node->n_dials = node->n_queries = 0;
 	node->n_leaving = 0;

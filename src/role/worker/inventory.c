@@ -277,7 +277,7 @@ static bool report_surplus(struct node *node, const struct cid *cid, uint64_t st
 
 static bool journal_is_full(const struct node *node)
 {
-	return node->journal.n >= node->worker->policy.journal_max;
+	return node->journal.tasks.n >= node->worker->policy.journal_max;
 }
 
 /* No planner has ordered what its worker last reported, or a restore has lost that order. */

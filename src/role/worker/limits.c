@@ -259,11 +259,6 @@ void limits_count_overrun(struct node *node, const struct task *t)
 		overruns_add(&node->limits.overruns, t->order.owner, t->partial.facts.bytes);
 }
 
-static void count_overrun(void *node, struct task *t)
-{
-	limits_count_overrun(node, t);
-}
-
 /* A heartbeat may see blocks that no report has counted yet.  A fetch that was stopped then would seem to fit. */
 static bool has_reported_excess(const struct node *node, const struct task *t)
 {
@@ -317,11 +312,10 @@ static bool quota_resumes(struct resume_check *check, struct task *t)
 	return false;
 }
 
-static void check_limited(void *ctx, struct task *t)
+static void check_limited(struct resume_check *check, struct task *t)
 {
 	const struct room_fetch fetch = room_fetch_of(t);
 	const enum fetch_limit limit = t->partial.facts.limit;
-	struct resume_check *check = ctx;
 
 	if (limit == FETCH_LIMIT_NONE || !t->copy.desired)
 		return;
@@ -341,8 +335,10 @@ static void resume_fetches(struct node *node)
 	struct resume_check check = { .node = node, .room = room_of(node) };
 
 	node->limits.overruns = (struct quota_overruns){ 0 };
-	journal_each(&node->journal, count_overrun, node);
-	journal_each(&node->journal, check_limited, &check);
+	FOR_EACH_TASK (t, &node->journal)
+		limits_count_overrun(node, t);
+	FOR_EACH_TASK (t, &node->journal)
+		check_limited(&check, t);
 	node->limits.may_have_limited = check.n_limited > 0;
 	node->limits.resume_round += !check.is_round_open;
 	node->limits.resume_at = node_mono_us(node) + node->worker->policy.heartbeat_us;

@@ -23,7 +23,6 @@ static int set_up(void **state)
 	struct arena *mem = arena_new();
 	struct bench *b = *state = arena_new_of(mem, struct bench);
 
-	journal_init(&b->journal, 7);
 	rand_init_seeded(&b->rand, 1);
 	b->task = journal_add(&b->journal, &cid);
 	b->policy = (struct worker_policy){ .retry = { .min_us = 10, .max_us = 1000 } };
@@ -42,7 +41,7 @@ static int tear_down(void **state)
 {
 	struct bench *b = *state;
 
-	journal_deinit(&b->journal);
+	journal_clear(&b->journal);
 	arena_free(b->view.mem);
 	return 0;
 }

@@ -107,9 +107,7 @@ struct node {
 	bool polling;    /* the same without a known loss; it gives way to `syncing` */
 	int64_t poll_at; /* mono */
 	struct journal journal;
-	size_t judge_left;    /* the deny list was changed: so many slots are looked at yet */
-	size_t judge_slot;    /* the next one */
-	size_t judge_slots;   /* that there were when that began */
+	bool judge_again; /* the deny list has changed since the journal's cursor left the first task */
 	int64_t judge_at;     /* mono; not before, for the list could not be read */
 	struct turn turn;     /* of what is to be pinned */
 	struct turn removals; /* of what is to go, or only to be looked at: they need no slot */
@@ -408,6 +406,7 @@ bool task_send(struct node *node, struct task *task, struct task_event event,
 	       struct err *err) MUST_CHECK;
 /* The same for an event that ends no task, and leads to no call. */
 void task_tell(struct node *node, struct task *task, struct task_event event);
+void node_tell_all(struct node *node, enum task_event_kind kind);
 /* Queues a task whose step has failed with `err`.  Returns true if the error concerns only its CID. */
 bool task_defer(struct node *node, struct task *task, struct err *err) MUST_CHECK;
 /* A call of a task ended. */

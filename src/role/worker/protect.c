@@ -78,12 +78,6 @@ static void add(struct node *node, const struct cid *cid, const struct copy *cop
 	p->list[p->n++] = entry;
 }
 
-static void add_task(void *node, struct task *t)
-{
-	if (!t->pin.is_there || t->pin.probed != KUBO_RECURSIVE)
-		add(node, &t->cid, &t->copy, t);
-}
-
 static bool is_only_stored(const struct node *node, const struct bus_msg *msg)
 {
 	return msg->copy.desired && !journal_find(&node->journal, msg->cid);
@@ -118,8 +112,11 @@ static bool list_page(struct node *node, struct err *err)
 			add(node, &p->after, &msgs[i].copy, NULL);
 	}
 	p->is_listed = n < PAGE;
-	if (p->is_listed)
-		journal_each(&node->journal, add_task, node);
+	if (!p->is_listed)
+		return true;
+	FOR_EACH_TASK (t, &node->journal)
+		if (!t->pin.is_there || t->pin.probed != KUBO_RECURSIVE)
+			add(node, &t->cid, &t->copy, t);
 	return true;
 }
 

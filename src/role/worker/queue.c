@@ -80,18 +80,11 @@ struct task *node_assign(struct node *node, const struct bus_msg *msg)
 	return node_assign_since(node, msg, 0);
 }
 
-static void revive(void *ctx, struct task *t)
-{
-	struct node *node = ctx;
-
-	if (t->op || t->turn.place == TURN_FRESH)
-		return;
-	task_tell(node, t, (struct task_event){ .kind = EVENT_REQUEUE });
-}
-
 void node_revive(struct node *node)
 {
-	journal_each(&node->journal, revive, node);
+	FOR_EACH_TASK (t, &node->journal)
+		if (!t->op && t->turn.place != TURN_FRESH)
+			task_tell(node, t, (struct task_event){ .kind = EVENT_REQUEUE });
 	unpin_retry_stuck(node);
 }
 

@@ -9,13 +9,6 @@ struct recent {
 	enum recent_read result;
 };
 
-struct slice salted_cid(uint64_t salt, struct slice cid, struct salted_cid *key)
-{
-	key->salt = salt;
-	memcpy(key->cid, cid.ptr, cid.len);
-	return SLICE_OF(key, sizeof(key->salt) + cid.len);
-}
-
 static struct slice key_of(const struct read_queue *q, const struct cid *cid,
 			   struct salted_cid *key)
 {

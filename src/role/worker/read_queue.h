@@ -12,7 +12,7 @@
 #include "base/map.h"
 #include "bus/bus.h"
 #include "model/cid.h"
-#include "role/worker/turn.h"
+#include "role/worker/task.h"
 
 #define READ_WHOLE_US    US_PER_H          /* for how long a read vouches for a copy */
 #define READ_FAILED_US   (10 * US_PER_MIN) /* until one that Kubo cannot export is read again */
@@ -68,11 +68,3 @@ enum recent_read recent_find(const struct read_queue *q, const struct cid *cid, 
 			     int64_t now_us);
 /* Forgets the result for `cid`, or all results if that is NULL. */
 void recent_forget(struct read_queue *q, const struct cid *cid);
-
-struct salted_cid {
-	uint64_t salt;
-	uint8_t cid[CID_MAX];
-};
-
-/* A key for a map.  The salt comes first, so that tenants cannot choose CIDs that share a hash chain. */
-struct slice salted_cid(uint64_t salt, struct slice cid, struct salted_cid *key);

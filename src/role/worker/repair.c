@@ -55,11 +55,6 @@ bool repair_step(struct node *node, int64_t *due_us, struct err *err)
 			 err);
 }
 
-static void hurry(void *node, struct task *t)
-{
-	task_tell(node, t, (struct task_event){ .kind = EVENT_HURRY });
-}
-
 /* Each run reads the whole repository, so the pause doubles for as long as the cause lasts. */
 static void lengthen_pause(struct node *node)
 {
@@ -76,7 +71,7 @@ static void refuse_drop(struct node *node, const char *why)
 	node->drop_refusal = why;
 	lengthen_pause(node);
 	if (is_new)
-		journal_each(&node->journal, hurry, node);
+		node_tell_all(node, EVENT_HURRY);
 }
 
 static void end_refusal(struct node *node)
@@ -91,7 +86,7 @@ void repair_reconsider(struct node *node)
 		return;
 	node->drop_at -= node->drop_pause_us;
 	end_refusal(node);
-	journal_each(&node->journal, hurry, node);
+	node_tell_all(node, EVENT_HURRY);
 }
 
 void repair_sources_known(struct node *node, const struct cid *lacking, size_t n)
@@ -181,5 +176,5 @@ void repair_dropped(struct node *node, const struct kubo_done *done)
 		scrub_soon(node);
 	}
 	node->drop_wanted = false; /* the repairs ask again if they must */
-	journal_each(&node->journal, hurry, node);
+	node_tell_all(node, EVENT_HURRY);
 }

@@ -342,7 +342,8 @@ static bool step_round(struct node *node, int64_t *due_us, struct err *err)
 	if (now >= s->next_at) {
 		/* It waits after a failure, and while there is no room for the task of a repair. */
 		s->next_at = now + node->worker->policy.retry.min_us;
-		if (node->journal.n < node->worker->policy.journal_max && !advance(node, now, err))
+		if (node->journal.tasks.n < node->worker->policy.journal_max &&
+		    !advance(node, now, err))
 			return false;
 	}
 	if (s->state.running && !s->readers[0].op && s->next_at < *due_us)

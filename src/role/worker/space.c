@@ -82,16 +82,11 @@ bool space_step(struct node *node, int64_t *due_us, struct err *err)
 			 &node->probe_op, err);
 }
 
-static void retry(void *node, struct task *t)
-{
-	if (t->op || t->copy.failure != FAILURE_NO_SPACE || t->turn.place != TURN_RETRY)
-		return;
-	task_tell(node, t, (struct task_event){ .kind = EVENT_RESUME });
-}
-
 void space_resume(struct node *node)
 {
-	journal_each(&node->journal, retry, node);
+	FOR_EACH_TASK (t, &node->journal)
+		if (t->copy.failure == FAILURE_NO_SPACE && t->turn.place == TURN_RETRY)
+			task_tell(node, t, (struct task_event){ .kind = EVENT_RESUME });
 	repair_reconsider(node);
 }
 
@@ -159,14 +154,9 @@ void space_clear_leftovers(struct node *node)
 	node->collected = false;
 }
 
-static void forget_leftover(void *node, struct task *t)
-{
-	task_tell(node, t, (struct task_event){ .kind = EVENT_COLLECTED });
-}
-
 void space_collected(struct node *node)
 {
-	journal_each(&node->journal, forget_leftover, node);
+	node_tell_all(node, EVENT_COLLECTED);
 	space_clear_leftovers(node);
 	node->collected = node->news = true;
 	node->unpinned_bytes = 0;

@@ -27,7 +27,7 @@ static void take(struct node *node, const struct bus_msg *msg)
 
 	if (c->gen == 0 || copy_settled(c))
 		return;
-	if (!is_retry || node->journal.n < node->worker->policy.journal_max / 2)
+	if (!is_retry || node->journal.tasks.n < node->worker->policy.journal_max / 2)
 		assign_listed(node, msg);
 }
 
@@ -75,7 +75,7 @@ static bool take_page(struct node *node, struct bus_msg **msgs, size_t *n, struc
 	size_t unknown = 0;
 	struct err why; /* the whole page skips a CID that cannot be read */
 
-	if (node->journal.n > 0 || !node->syncing) {
+	if (node->journal.tasks.n > 0 || !node->syncing) {
 		if (!read_page(node, true, msgs, n, err))
 			return false;
 		for (size_t i = 0; i < *n; i++)
@@ -114,13 +114,13 @@ static bool make_room(struct node *node)
 {
 	const size_t room = node->worker->policy.journal_max;
 
-	if (node->polling && node->journal.n < 2 * room)
+	if (node->polling && node->journal.tasks.n < 2 * room)
 		return true;
 	node->polling = false;
 	node->syncing = true;
-	while (node->journal.n >= room && node_evict_retry(node))
+	while (node->journal.tasks.n >= room && node_evict_retry(node))
 		continue;
-	return node->journal.n < room;
+	return node->journal.tasks.n < room;
 }
 
 bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err)

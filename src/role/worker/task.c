@@ -5,12 +5,11 @@
 #include "base/alloc.h"
 #include "model/request.h"
 
-#define SLOTS_MIN 64
-
-void journal_init(struct journal *j, uint64_t salt)
+struct slice salted_cid(uint64_t salt, struct slice cid, struct salted_cid *key)
 {
-	*j = (struct journal){ .n_slots = SLOTS_MIN, .salt = salt };
-	j->slots = xcalloc(j->n_slots, sizeof(*j->slots));
+	key->salt = salt;
+	memcpy(key->cid, cid.ptr, cid.len);
+	return SLICE_OF(key, sizeof(key->salt) + cid.len);
 }
 
 void task_order_free(const struct task_order *order)
@@ -21,99 +20,38 @@ void task_order_free(const struct task_order *order)
 	xfree((void *)order->owner.ptr);
 }
 
-static void task_free(struct task *task)
-{
-	task_order_free(&task->order);
-	xfree(task->pin.hidden);
-	xfree((void *)task->copy.error.ptr);
-	xfree(task);
-}
-
-void journal_deinit(struct journal *j)
-{
-	for (size_t i = 0; i < j->n_slots; i++) {
-		for (struct task *t = j->slots[i], *next; t; t = next) {
-			next = t->next;
-			task_free(t);
-		}
-	}
-	xfree(j->slots);
-	*j = (struct journal){ 0 };
-}
-
-/* FNV-1a, salted before and mixed after: the low bits alone would meet whatever the salt is. */
-static size_t slot_of(const struct journal *j, struct slice cid)
-{
-	uint64_t h = 14695981039346656037u ^ j->salt;
-
-	for (size_t i = 0; i < cid.len; i++)
-		h = (h ^ cid.ptr[i]) * 1099511628211u;
-	h ^= h >> 33;
-	h *= UINT64_C(0xff51afd7ed558ccd);
-	return (h >> 32) & (j->n_slots - 1);
-}
-
-static void widen(struct journal *j)
-{
-	struct task **old = j->slots;
-	size_t n = j->n_slots;
-
-	j->n_slots *= 2;
-	j->slots = xcalloc(j->n_slots, sizeof(*j->slots));
-	for (size_t i = 0; i < n; i++) {
-		for (struct task *t = old[i], *next; t; t = next) {
-			size_t slot = slot_of(j, cid_slice(&t->cid));
-
-			next = t->next;
-			t->next = j->slots[slot];
-			j->slots[slot] = t;
-		}
-	}
-	xfree(old);
-}
-
 struct task *journal_find(const struct journal *j, struct slice cid)
 {
-	for (struct task *t = j->slots[slot_of(j, cid)]; t; t = t->next)
-		if (slice_eq(cid_slice(&t->cid), cid))
-			return t;
-	return NULL;
+	struct salted_cid key;
+
+	return map_get(&j->tasks, salted_cid(j->salt, cid, &key));
 }
 
 struct task *journal_add(struct journal *j, const struct cid *cid)
 {
-	struct task *t = xcalloc(1, sizeof(*t));
-	size_t slot;
+	struct salted_cid key;
+	struct task *t =
+		map_ensure(&j->tasks, salted_cid(j->salt, cid_slice(cid), &key), sizeof(*t));
 
-	if (j->n >= j->n_slots)
-		widen(j);
-	slot = slot_of(j, cid_slice(cid));
 	t->cid = *cid;
-	t->next = j->slots[slot];
-	j->slots[slot] = t;
-	j->n++;
 	return t;
 }
 
 void journal_remove(struct journal *j, struct task *task)
 {
-	struct task **at = &j->slots[slot_of(j, cid_slice(&task->cid))];
-
-	while (*at != task)
-		at = &(*at)->next;
-	*at = task->next;
-	j->n--;
-	task_free(task);
+	if (j->cursor == task)
+		j->cursor = map_next(task);
+	task_order_free(&task->order);
+	xfree(task->pin.hidden);
+	xfree((void *)task->copy.error.ptr);
+	map_remove(&j->tasks, task);
 }
 
-void journal_each(struct journal *j, void (*each)(void *ctx, struct task *task), void *ctx)
+void journal_clear(struct journal *j)
 {
-	for (size_t i = 0; i < j->n_slots; i++) {
-		for (struct task *t = j->slots[i], *next; t; t = next) {
-			next = t->next;
-			each(ctx, t);
-		}
-	}
+	while (j->tasks.n > 0)
+		journal_remove(j, map_first(&j->tasks));
+	map_free(&j->tasks);
 }
 
 /* Only a copy that was pinned has a size, and it keeps that size when it is reported as lost. */

@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 
 #include "base/clock.h"
+#include "base/map.h"
 #include "bus/bus.h"
 #include "kubo/kubo.h"
 #include "model/cid.h"
@@ -145,7 +146,6 @@ struct task {
 	TASK_STATE unsigned troubles;   /* calls in a row that broke off */
 
 	/* Its places in the worker's tables.  No decision of machine.c depends on them. */
-	struct task *next; /* in its hash slot */
 	struct turn_entry turn;
 	struct turn *among;                /* where it has its turns */
 	LIST_ENTRY(task) running;          /* while a call runs */
@@ -158,20 +158,29 @@ struct task {
 LIST_HEAD(task_list, task);
 
 struct journal {
-	struct task **slots;
-	size_t n_slots, n;
-	uint64_t salt;
+	struct map tasks;
+	uint64_t salt; /* any number that tenants cannot know */
+	struct task
+		*cursor; /* of a walk that takes many steps; it moves on when its task is removed */
 };
 
-/* `salt`: any number that tenants cannot know, so that no CIDs can be made to meet in one slot. */
-void journal_init(struct journal *j, uint64_t salt);
-void journal_deinit(struct journal *j);
 struct task *journal_find(const struct journal *j, struct slice cid);
 /* A new task for `cid`, which is not there yet. */
 struct task *journal_add(struct journal *j, const struct cid *cid);
 void journal_remove(struct journal *j, struct task *task); /* frees it */
-/* Calls `each` for all; `each` may remove the task it is given. */
-void journal_each(struct journal *j, void (*each)(void *ctx, struct task *task), void *ctx);
+void journal_clear(struct journal *j);                     /* frees all */
+
+/* The body of this loop must not remove `t`. */
+#define FOR_EACH_TASK(t, journal) \
+	for (struct task *t = map_first(&(journal)->tasks); t; t = map_next(t))
+
+struct salted_cid {
+	uint64_t salt;
+	uint8_t cid[CID_MAX];
+};
+
+/* A key for a map.  The salt comes first, so that tenants cannot choose CIDs that share a hash chain. */
+struct slice salted_cid(uint64_t salt, struct slice cid, struct salted_cid *key);
 
 /* Is it a fetch that gets something and runs without a slot, for what waited? */
 static inline bool task_has_lent(const struct task *t)

@@ -18,43 +18,27 @@ static struct cid cid_of(unsigned n)
 	return cid;
 }
 
-static void count(void *ctx, struct task *task UNUSED)
+static void a_journal_finds_its_tasks_and_its_cursor_outlives_them(void **state UNUSED)
 {
-	++*(unsigned *)ctx;
-}
+	struct journal j = { .salt = 7 };
 
-static void remove_it(void *ctx, struct task *task)
-{
-	journal_remove(ctx, task);
-}
-
-static void a_journal_finds_what_was_added_however_much_it_is(void **state UNUSED)
-{
-	struct journal j;
-	unsigned n = 0;
-
-	journal_init(&j, 7);
 	for (unsigned i = 0; i < 1000; i++) {
 		struct cid cid = cid_of(i);
 
 		assert_null(journal_find(&j, cid_slice(&cid)));
 		journal_add(&j, &cid);
 	}
-	for (unsigned i = 0; i < 1000; i++) {
+	j.cursor = map_first(&j.tasks);
+	for (unsigned i = 0; i < 500; i++) {
 		struct cid cid = cid_of(i);
-		struct task *t = journal_find(&j, cid_slice(&cid));
 
-		assert_non_null(t);
-		assert_memory_equal(&t->cid, &cid, sizeof(cid));
-		if (i % 2)
-			journal_remove(&j, t);
+		assert_ptr_equal(journal_find(&j, cid_slice(&cid)), j.cursor);
+		assert_memory_equal(&j.cursor->cid, &cid, sizeof(cid));
+		journal_remove(&j, j.cursor);
 	}
-	assert_int_equal(j.n, 500);
-	journal_each(&j, count, &n);
-	assert_int_equal(n, 500);
-	journal_each(&j, remove_it, &j);
-	assert_int_equal(j.n, 0);
-	journal_deinit(&j);
+	assert_int_equal(j.tasks.n, 500);
+	journal_clear(&j);
+	assert_true(j.tasks.n == 0 && !j.cursor);
 }
 
 static void only_a_try_that_reaches_the_blocks_ends_the_wait_for_a_held_copy(void **state UNUSED)
@@ -109,7 +93,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_long_error_keeps_its_end),
 		cmocka_unit_test(only_a_try_that_reaches_the_blocks_ends_the_wait_for_a_held_copy),
-		cmocka_unit_test(a_journal_finds_what_was_added_however_much_it_is),
+		cmocka_unit_test(a_journal_finds_its_tasks_and_its_cursor_outlives_them),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -28,20 +28,16 @@ void unpin_restore_failure(struct node *node, struct task *t)
 			node, t, arena_printf(node->worker->mem, "%.*s", SLICE_FMT(t->copy.error)));
 }
 
-static void retry_now(void *node, struct task *t)
-{
-	if (!t->unpin_fails || t->turn.place != TURN_RETRY ||
-	    t->copy.failure == FAILURE_UNREACHABLE)
-		return;
-	if (t->copy.attempts >= JOB_FAILURES_MIN)
-		task_tell(node, t,
-			  (struct task_event){ .kind = EVENT_RETRY_AT,
-					       .at_us = node_mono_us(node) });
-}
-
 void unpin_retry_stuck(struct node *node)
 {
-	journal_each(&node->journal, retry_now, node);
+	FOR_EACH_TASK (t, &node->journal) {
+		if (!t->unpin_fails || t->turn.place != TURN_RETRY)
+			continue;
+		if (t->copy.failure != FAILURE_UNREACHABLE && t->copy.attempts >= JOB_FAILURES_MIN)
+			task_tell(node, t,
+				  (struct task_event){ .kind = EVENT_RETRY_AT,
+						       .at_us = node_mono_us(node) });
+	}
 }
 
 void unpin_clear_failure(struct node *node, struct task *t)

@@ -112,7 +112,7 @@ static bool add_node(struct worker *w, const struct worker_node_options *options
 	node = xcalloc(1, sizeof(*node));
 	*node = (struct node){ .worker = w, .options = *options, .index = index };
 	LIST_INIT(&node->running);
-	journal_init(&node->journal, rand_u64(node->worker->options.rand));
+	node->journal.salt = rand_u64(w->options.rand);
 	turn_init(&node->turn, owner_bound, w->bounds);
 	turn_init(&node->removals, NULL, NULL);
 	read_queue_init(&node->scrub.queue, node->journal.salt);
@@ -290,9 +290,9 @@ static bool take_assignments(struct node *node, bool *more, struct err *err)
 	if (!node->subscribed)
 		return true;
 	/* What can be done without makes room for what is new: the store brings it back. */
-	while (node->journal.n >= 2 * w->policy.journal_max && node_evict(node))
+	while (node->journal.tasks.n >= 2 * w->policy.journal_max && node_evict(node))
 		continue;
-	if (node->journal.n >= 2 * w->policy.journal_max)
+	if (node->journal.tasks.n >= 2 * w->policy.journal_max)
 		return true;
 	if (bus_overflowed(w->options.bus, BUS_PIN_ASSIGN, node->peer_no)) {
 		node->syncing = true;

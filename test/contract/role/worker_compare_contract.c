@@ -109,8 +109,8 @@ static void a_lost_repository_is_fetched_anew_in_parts(void **state UNUSED)
 		int64_t due;
 
 		assert_true(worker_step(r->worker, r->now, &due, &err));
-		if (r->worker->nodes[0]->journal.n > most)
-			most = r->worker->nodes[0]->journal.n;
+		if (r->worker->nodes[0]->journal.tasks.n > most)
+			most = r->worker->nodes[0]->journal.tasks.n;
 		r->now += US_PER_MS;
 	}
 	assert_int_equal(fake_kubo_n_pins(r->fake, 0), PINS);
@@ -139,7 +139,7 @@ static void a_comparison_ends_although_the_journal_is_full(void **state UNUSED)
 	compared_at = node->compared_at;
 	roles_run(r, 20 * US_PER_MIN);
 	assert_true(node->compared_at > compared_at);
-	assert_in_range(node->journal.n, 5, 100);
+	assert_in_range(node->journal.tasks.n, 5, 100);
 }
 
 /* Planners remind of each, and each reminder takes the place of another. */
@@ -157,7 +157,7 @@ static void what_fails_for_ever_is_not_read_for_ever(void **state UNUSED)
 	for (unsigned i = 0; i < 600; i++, roles_run(r, US_PER_S))
 		syncs += r->worker->nodes[0]->syncing;
 	assert_in_range(syncs, 0, 20);
-	assert_in_range(r->worker->nodes[0]->journal.n, 1, run + 5); /* what runs stays */
+	assert_in_range(r->worker->nodes[0]->journal.tasks.n, 1, run + 5); /* what runs stays */
 	for (unsigned i = 0; i < 100; i++)
 		fake_kubo_fetch(r->fake, 0, roles_text(r, i), FAKE_KUBO_LOCAL);
 	roles_run(r, US_PER_H);

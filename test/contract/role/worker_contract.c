@@ -138,7 +138,7 @@ static void owners_who_wait_cost_no_reads(void **state UNUSED)
 	for (unsigned i = 0; i < 100; i++)
 		roles_pin(r, arena_printf(r->mem, "owner-%u", i), i, NULL);
 	roles_run(r, US_PER_MIN);
-	assert_in_range(r->worker->nodes[0]->journal.n, 100, 100);
+	assert_in_range(r->worker->nodes[0]->journal.tasks.n, 100, 100);
 	fake_kubo_knobs(r->fake, 0)->hang = true;
 	calls = r->failing.calls;
 	work(r, US_PER_MIN);
@@ -236,7 +236,7 @@ static void what_is_cancelled_while_it_waits_is_never_fetched(void **state UNUSE
 	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_ADD], 1);
 	assert_int_equal(roles_copy(r, 2, PEER).state, COPY_UNPINNED);
-	assert_int_equal(r->worker->nodes[0]->journal.n, 0);
+	assert_int_equal(r->worker->nodes[0]->journal.tasks.n, 0);
 }
 
 static void a_mass_of_removals_leaves_fetches_their_places(void **state UNUSED)
