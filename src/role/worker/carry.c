@@ -143,11 +143,11 @@ static bool start(struct node *node, struct task *t, struct kubo_op op, struct e
 	}
 	cid_text(&t->cid, 0, text);
 	op.cid = op.cid ? op.cid : text;
-	if (!node_call(node, t, op, &t->op, err)) {
+	if (!node_call_for((struct call){ .node = node, .task = t, .pin_lock = lock }, op, &t->op,
+			   err)) {
 		pin_lock_release(node, lock);
 		return false;
 	}
-	LIST_FIRST(&node->worker->calls)->pin_lock = lock;
 	LIST_INSERT_HEAD(&node->running, t, running);
 	node->n_calls++;
 	return true;

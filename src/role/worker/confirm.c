@@ -243,7 +243,8 @@ static bool probe(struct node *node, const struct confirm_query *query, enum kub
 	*kept = *query;
 	kept->probed = type;
 	scrub_target(&query->cid, of_block ? PIN_DIRECT : PIN_RECURSIVE, text);
-	if (!node_call_for_query(node, kept, op, err)) {
+	if (!node_call_for((struct call){ .node = node, .query = kept }, op, &(uint64_t){ 0 },
+			   err)) {
 		xfree(kept);
 		return false;
 	}

@@ -14,13 +14,15 @@ static bool ask(struct node *newcomer, struct node *asked, struct err *err)
 	char text[CID_TEXT_MAX];
 
 	for (unsigned i = 0; i < c->sample.n; i++) {
+		const struct call purpose = { .node = asked, .newcomer = newcomer, .sampled = i };
+
 		cid_text(&c->sample.cids[i], 0, text);
 		for (enum kubo_type type = KUBO_DIRECT; type <= KUBO_RECURSIVE; type++) {
 			const struct kubo_op op = { .kind = KUBO_PIN_LS,
 						    .cid = text,
 						    .type = type };
 
-			if (!node_call_for_contest(asked, newcomer, i, op, err)) {
+			if (!node_call_for(purpose, op, &(uint64_t){ 0 }, err)) {
 				c->broken = true;
 				return false;
 			}

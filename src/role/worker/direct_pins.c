@@ -22,7 +22,7 @@ bool direct_pins_step(struct node *node, struct err *err)
 	pins->next_at = now + DIRECT_PINS_VALID_US / 4;
 	pins->complete = false;
 	pins->n = 0;
-	return node_call(node, NULL, op, &pins->op, err);
+	return node_call(node, op, &pins->op, err);
 }
 
 static void add_pin(struct direct_pins *pins, const struct kubo_pin *pin)

@@ -15,6 +15,6 @@ bool empty_block_offer(struct node *node, const struct task *t, struct err *err)
 		return true;
 	if (node->empty_block_op || node_gc_holds(node))
 		return true;
-	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_BLOCK_PUT },
-			 &node->empty_block_op, err);
+	return node_call(node, (struct kubo_op){ .kind = KUBO_BLOCK_PUT }, &node->empty_block_op,
+			 err);
 }

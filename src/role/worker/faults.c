@@ -137,7 +137,7 @@ bool faults_step(struct node *node, int64_t *due_us, struct err *err)
 		(void)root_block_anchor(&nothing, rand_u64(rand), &f->pin);
 	cid_text(&f->pin, 0, pin);
 	f->running = (enum self_test)__builtin_ctz(f->round);
-	return node_call(node, NULL,
+	return node_call(node,
 			 (struct kubo_op){ .kind = KUBO_SELF_TEST,
 					   .test = f->running,
 					   .nonce = rand_u64(rand),

@@ -254,7 +254,7 @@ static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 	assert_counts(node);
 	assert(node->counts.untried == 0);
 	node->gc.phase = GC_RUNNING;
-	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_GC }, &node->gc.op, err);
+	return node_call(node, (struct kubo_op){ .kind = KUBO_REPO_GC }, &node->gc.op, err);
 }
 
 bool gc_step(struct node *node, int64_t *due_us, struct err *err)
@@ -348,7 +348,7 @@ bool gc_done(struct node *node, const struct kubo_done *done, struct err *err)
 	repair_reconsider(node);
 	if (node->counts.damaged == 0 && !node->scrub.state.again && !node->scrub.state.running)
 		scrub_note_corrupt(node, false); /* no pin is known to hold one */
-	if (node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_STAT }, &node->gc.op, err))
+	if (node_call(node, (struct kubo_op){ .kind = KUBO_REPO_STAT }, &node->gc.op, err))
 		return true;
 	after_measuring(node, false);
 	return false;

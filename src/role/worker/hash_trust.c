@@ -36,7 +36,7 @@ bool hash_trust_ask(struct node *node, struct err *err)
 
 	if (h->op || !node->scrub.loaded || node_mono_us(node) < h->paused_until)
 		return true;
-	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_HASH_ON_READ }, &h->op, err);
+	return node_call(node, (struct kubo_op){ .kind = KUBO_HASH_ON_READ }, &h->op, err);
 }
 
 bool hash_trust_step(struct node *node, struct err *err)
@@ -66,7 +66,7 @@ bool hash_trust_done(struct node *node, const struct kubo_done *done, struct err
 	if (!ok || h->op || hash_trust_verdict(node) != HASHES_UNCHECKED)
 		return true;
 	h->op_follows_set = h->is_set;
-	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_PROCESS }, &h->op, err);
+	return node_call(node, (struct kubo_op){ .kind = KUBO_PROCESS }, &h->op, err);
 }
 
 enum hash_verdict hash_trust_verdict(const struct node *node)

@@ -307,7 +307,7 @@ static void node_down(struct node *node, const char *reason)
 
 static bool ask(struct node *node, enum kubo_kind kind, uint64_t *op, struct err *err)
 {
-	return node_call(node, NULL,
+	return node_call(node,
 			 (struct kubo_op){ .kind = kind,
 					   .timeout_us =
 						   node->worker->policy.heartbeat_timeout_us },

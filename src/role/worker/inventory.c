@@ -161,8 +161,7 @@ static void count_suspects(struct inventory *inv)
 
 static bool start_list(struct node *node, enum kubo_type type, uint64_t *op, struct err *err)
 {
-	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_PIN_LIST, .type = type }, op,
-			 err);
+	return node_call(node, (struct kubo_op){ .kind = KUBO_PIN_LIST, .type = type }, op, err);
 }
 
 void inventory_see_size(struct node *node, uint64_t used_bytes)

@@ -142,7 +142,7 @@ static bool start(struct node *node, struct measurement *entry, struct err *err)
 			      .cid = text };
 
 	cid_text(&entry->cid, 0, text);
-	if (!node_call(node, NULL, op, &entry->op, err)) {
+	if (!node_call(node, op, &entry->op, err)) {
 		remove_entry(node, entry);
 		return false;
 	}

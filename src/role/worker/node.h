@@ -274,18 +274,15 @@ struct call {
 	unsigned sampled;            /* then: about which CID */
 };
 
-/* Starts `op` on the node for `task` (may be NULL); its end comes to node_done() or to
- * the node. */
-bool node_call(struct node *node, struct task *task, struct kubo_op op, uint64_t *id,
-	       struct err *err) MUST_CHECK;
+/* Starts `op`, and keeps a copy of `purpose` until it ends.  On success that copy owns the query and the lock. */
+bool node_call_for(struct call purpose, struct kubo_op op, uint64_t *id,
+		   struct err *err) MUST_CHECK;
 
-/* Starts `op` to answer `query`, which the call owns on success. */
-bool node_call_for_query(struct node *node, struct confirm_query *query, struct kubo_op op,
-			 struct err *err) MUST_CHECK;
-
-/* Starts `op` about one CID of the sample of a newcomer's contest.  Its end comes to contest_take(). */
-bool node_call_for_contest(struct node *node, struct node *newcomer, unsigned index,
-			   struct kubo_op op, struct err *err) MUST_CHECK;
+/* Starts a call whose end comes to node_answered(). */
+static inline bool node_call(struct node *node, struct kubo_op op, uint64_t *id, struct err *err)
+{
+	return node_call_for((struct call){ .node = node }, op, id, err);
+}
 
 /* Asks the node to connect to an address; how that goes is nobody's concern.  ERR_EXHAUSTED:
  * too many are being dialled, and this one is not. */
@@ -348,7 +345,7 @@ void node_deinit(struct node *node);
 
 /* For each heartbeat of a node whose peer is `incumbent` so far.  *won: it is to take over now. */
 bool contest_step(struct node *node, struct node *incumbent, bool *won, struct err *err) MUST_CHECK;
-/* A call of node_call_for_contest() has ended. */
+/* A call about one CID of the sample has ended. */
 bool contest_take(struct node *newcomer, const struct node *asked, unsigned index,
 		  const struct kubo_done *done, struct err *err) MUST_CHECK;
 

@@ -132,7 +132,7 @@ static bool call(struct node *node, enum kubo_kind kind, const struct cid *cid, 
 	if (cid)
 		cid_text(cid, 0, text);
 	node->protection.is_clearing = !cid;
-	return node_call(node, NULL,
+	return node_call(node,
 			 (struct kubo_op){ .kind = kind,
 					   .cid = text,
 					   .name = arena_printf(node->worker->mem,
@@ -164,7 +164,7 @@ static bool search(struct node *node, const struct unfinished *entry, struct err
 
 	cid_text(&entry->cid, 0, root);
 	cid_text(&node->protection.sought, 0, block);
-	return node_call(node, NULL,
+	return node_call(node,
 			 (struct kubo_op){ .kind = KUBO_DAG_FIND, .cid = root, .to_cid = block },
 			 &node->protection.op, err);
 }
@@ -186,7 +186,7 @@ static bool examine_suspect(struct node *node, struct err *err)
 	char text[CID_TEXT_MAX];
 
 	scrub_target(&p->suspect, PIN_DIRECT, text);
-	return node_call(node, NULL,
+	return node_call(node,
 			 (struct kubo_op){ .kind = p->is_suspect_corrupt ? KUBO_BLOCK_RM
 									 : KUBO_DAG_EXPORT,
 					   .cid = text },

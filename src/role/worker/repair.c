@@ -51,8 +51,7 @@ bool repair_step(struct node *node, int64_t *due_us, struct err *err)
 	}
 	node->drop_wanted = false;
 	log_info("node %u reads its repository to delete corrupt blocks", node->peer_no);
-	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_VERIFY }, &node->drop_op,
-			 err);
+	return node_call(node, (struct kubo_op){ .kind = KUBO_REPO_VERIFY }, &node->drop_op, err);
 }
 
 /* Each run reads the whole repository, so the pause doubles for as long as the cause lasts. */
@@ -108,9 +107,8 @@ void repair_sources_known(struct node *node, const struct cid *lacking, size_t n
 		node->drop_wanted = true;
 		return;
 	}
-	node->dropping =
-		node_call(node, NULL, (struct kubo_op){ .kind = KUBO_REPO_VERIFY, .drop = true },
-			  &node->drop_op, &err);
+	node->dropping = node_call(node, (struct kubo_op){ .kind = KUBO_REPO_VERIFY, .drop = true },
+				   &node->drop_op, &err);
 	if (!node->dropping)
 		log_err(LOG_WARN, &err, "cannot delete corrupt blocks");
 }

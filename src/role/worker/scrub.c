@@ -84,7 +84,7 @@ static bool read_blocks(struct node *node, struct scrub_reader *reader, struct e
 	char text[CID_TEXT_MAX];
 
 	scrub_target(&reader->of.cid, reader->mode, text);
-	return node_call(node, NULL,
+	return node_call(node,
 			 (struct kubo_op){ .kind = KUBO_DAG_EXPORT,
 					   .cid = text,
 					   .bytes_per_s =
@@ -99,8 +99,7 @@ static bool probe(struct node *node, struct scrub_reader *reader, enum kubo_type
 
 	cid_text(&reader->of.cid, 0, text);
 	reader->probed = type;
-	return node_call(node, NULL,
-			 (struct kubo_op){ .kind = KUBO_PIN_LS, .cid = text, .type = type },
+	return node_call(node, (struct kubo_op){ .kind = KUBO_PIN_LS, .cid = text, .type = type },
 			 &reader->op, err);
 }
 

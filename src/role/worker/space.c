@@ -78,7 +78,7 @@ bool space_step(struct node *node, int64_t *due_us, struct err *err)
 	node->space_suspected = node->space_doubted = false;
 	node->probed_at = node_mono_us(node);
 	(void)snprintf(seed, sizeof(seed), "%016" PRIx64, rand_u64(w->options.rand));
-	return node_call(node, NULL, (struct kubo_op){ .kind = KUBO_BLOCK_PUT, .name = seed },
+	return node_call(node, (struct kubo_op){ .kind = KUBO_BLOCK_PUT, .name = seed },
 			 &node->probe_op, err);
 }
 

@@ -29,14 +29,14 @@ static void advanced(void *ctx, struct kubo_progress progress)
 		kubo_wake(call->node->worker->options.kubo);
 }
 
-static bool start_call(struct node *node, struct task *task, struct confirm_query *query,
-		       struct kubo_op op, uint64_t *id, struct err *err)
+bool node_call_for(struct call purpose, struct kubo_op op, uint64_t *id, struct err *err)
 {
-	struct worker *w = node->worker;
-	struct call *call = xcalloc(1, sizeof(*call));
+	struct worker *w = purpose.node->worker;
+	struct call *call = xmalloc(sizeof(*call));
 
-	*call = (struct call){ .node = node, .task = task, .kind = op.kind, .query = query };
-	op.node = node->index;
+	*call = purpose;
+	call->kind = op.kind;
+	op.node = purpose.node->index;
 	op.ctx = call;
 	op.advanced = advanced;
 	if (!kubo_start(w->options.kubo, &op, id, err)) {
@@ -49,35 +49,6 @@ static bool start_call(struct node *node, struct task *task, struct confirm_quer
 	return true;
 }
 
-bool node_call(struct node *node, struct task *task, struct kubo_op op, uint64_t *id,
-	       struct err *err)
-{
-	return start_call(node, task, NULL, op, id, err);
-}
-
-bool node_call_for_query(struct node *node, struct confirm_query *query, struct kubo_op op,
-			 struct err *err)
-{
-	uint64_t id;
-
-	return start_call(node, NULL, query, op, &id, err);
-}
-
-bool node_call_for_contest(struct node *node, struct node *newcomer, unsigned index,
-			   struct kubo_op op, struct err *err)
-{
-	struct call *call;
-	uint64_t id;
-
-	if (!start_call(node, NULL, NULL, op, &id, err))
-		return false;
-	call = LIST_FIRST(&node->worker->calls);
-	assert(call->id == id);
-	call->newcomer = newcomer;
-	call->sampled = index;
-	return true;
-}
-
 bool node_dial(struct node *node, const char *addr, struct err *err)
 {
 	uint64_t op;
@@ -85,8 +56,8 @@ bool node_dial(struct node *node, const char *addr, struct err *err)
 	if (node->n_dials >= node->worker->policy.max_dials)
 		return err_set(err, ERR_EXHAUSTED,
 			       "the worker is already connecting to too many origin addresses");
-	if (!node_call(node, NULL, (struct kubo_op){ .kind = KUBO_SWARM_CONNECT, .addr = addr },
-		       &op, err))
+	if (!node_call(node, (struct kubo_op){ .kind = KUBO_SWARM_CONNECT, .addr = addr }, &op,
+		       err))
 		return false;
 	node->n_dials++;
 	return true;
@@ -312,9 +283,8 @@ static bool take_assignments(struct node *node, bool *more, struct err *err)
 static bool finish(struct worker *w, const struct kubo_done *done, struct err *err)
 {
 	struct call *call = done->ctx;
-	struct call ended;
+	const struct call ended = *call;
 
-	ended = *call;
 	if (!done->more) {
 		pin_lock_release(call->node, call->pin_lock);
 		LIST_REMOVE(call, running);
