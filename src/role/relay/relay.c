@@ -1,8 +1,7 @@
 #include "role/relay/relay.h"
 
-#include <pthread.h>
-
 #include "base/alloc.h"
+#include "base/locked.h"
 #include "base/log.h"
 #include "base/work_queue.h"
 
@@ -112,22 +111,17 @@ void copy_relay_hint(struct copy_relay *r, struct slice cid, const struct wanted
 
 bool copy_relay_is_full(struct copy_relay *r)
 {
-	bool is_full;
+	LOCKED(&r->lock);
 
-	pthread_mutex_lock(&r->lock);
-	is_full = work_queue_is_full(&r->copies) || work_queue_is_full(&r->fetches);
-	pthread_mutex_unlock(&r->lock);
-	return is_full;
+	return work_queue_is_full(&r->copies) || work_queue_is_full(&r->fetches);
 }
 
 bool copy_relay_take_overflow(struct copy_relay *r)
 {
-	bool had;
+	LOCKED(&r->lock);
+	const bool had = r->has_overflowed;
 
-	pthread_mutex_lock(&r->lock);
-	had = r->has_overflowed;
 	r->has_overflowed = false;
-	pthread_mutex_unlock(&r->lock);
 	return had;
 }
 
@@ -184,13 +178,10 @@ static struct work *take_fetch(struct copy_relay *r, int64_t now_us, int64_t *du
 static bool has_rival(void *relay)
 {
 	struct copy_relay *r = relay;
-	bool has;
+	LOCKED(&r->lock);
 
-	pthread_mutex_lock(&r->lock);
-	has = r->n_fetching == RELAY_GATEWAY_THREADS &&
-	      work_has_idle_owner(&r->fetches, clock_mono_us(r->options->docs.clock));
-	pthread_mutex_unlock(&r->lock);
-	return has;
+	return r->n_fetching == RELAY_GATEWAY_THREADS &&
+	       work_has_idle_owner(&r->fetches, clock_mono_us(r->options->docs.clock));
 }
 
 /* The flags of a job count its yields. */

@@ -40,36 +40,23 @@ void faults_require_pin(struct node *node)
 
 /* ---- questions of other threads ---- */
 
-/* The caller holds the lock. */
-static struct fault_questions *questions_of(struct worker *w, uint32_t peer_no)
-{
-	for (unsigned i = 0; i < w->n_shown; i++)
-		if (w->shown[i].peer_no == peer_no && w->shown[i].state == NODE_UP)
-			return &w->nodes[i]->questions;
-	return NULL;
-}
-
 enum node_blame worker_blame(struct worker *w, uint32_t peer_no, enum self_test test,
 			     uint64_t *question)
 {
-	const bool is_new = *question == 0;
-	enum node_blame blame = BLAME_PENDING;
-	struct fault_questions *q;
+	LOCKED(&w->lock);
+	struct node *node = worker_find_up(w, peer_no);
+	struct fault_questions *q = node ? &node->questions : NULL;
 
-	pthread_mutex_lock(&w->lock);
-	q = questions_of(w, peer_no);
-	if (!q || (q->failing & TEST_BIT(test))) {
-		blame = BLAME_NODE;
-	} else if (is_new) {
+	if (!q || (q->failing & TEST_BIT(test)))
+		return BLAME_NODE;
+	if (*question == 0) {
 		q->tests |= TEST_BIT(test);
 		*question = ++q->asked;
-	} else if (q->answered >= *question) {
-		blame = q->unproven & TEST_BIT(test) ? BLAME_NODE : BLAME_INPUT;
-	}
-	pthread_mutex_unlock(&w->lock);
-	if (is_new)
 		worker_knock(w);
-	return blame;
+	}
+	if (q->answered < *question)
+		return BLAME_PENDING;
+	return q->unproven & TEST_BIT(test) ? BLAME_NODE : BLAME_INPUT;
 }
 
 void faults_publish(struct node *node)

@@ -41,18 +41,13 @@ static bool any_running(const struct worker *w)
 static bool ordered(struct node *node)
 {
 	struct worker *w = node->worker;
-	bool mine;
+	LOCKED(&w->lock);
 
-	if (any_running(w))
+	if (any_running(w) || node->peer_no == 0 || w->gc_peer != node->peer_no)
 		return false;
-	pthread_mutex_lock(&w->lock);
-	mine = node->peer_no > 0 && w->gc_peer == node->peer_no;
-	if (mine) {
-		w->gc_peer = 0;
-		node->gc.force = w->gc_force;
-	}
-	pthread_mutex_unlock(&w->lock);
-	return mine;
+	w->gc_peer = 0;
+	node->gc.force = w->gc_force;
+	return true;
 }
 
 /* The operator's threshold is reached, and it is not long ago that nothing was found. */

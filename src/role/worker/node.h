@@ -11,9 +11,9 @@
  */
 #pragma once
 
-#include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/locked.h"
 #include "base/map.h"
 #include "role/worker/direct_pins.h"
 #include "role/worker/faults.h"
@@ -71,8 +71,9 @@ struct node {
 	unsigned index;                     /* of the Kubo client */
 	struct worker_node_options options; /* its texts live in the worker's `kept` */
 	enum worker_node_state state;
-	bool dropped;     /* an order, under the worker's lock */
-	uint32_t peer_no; /* 0 until the node told who it is */
+	bool dropped;             /* an order, under the worker's lock */
+	struct worker_node shown; /* what other threads see; likewise */
+	uint32_t peer_no;         /* 0 until the node told who it is */
 	char peer_id[128];
 	struct slice_list addresses; /* heap */
 	char agent[96];
@@ -171,10 +172,10 @@ struct node {
 
 	/* space */
 	bool disk_full;
-	bool full_noted;       /* under the worker's lock */
-	bool space_suspected;  /* a call has failed for lack of space */
-	bool space_doubted;    /* or for no known reason */
-	unsigned false_alarms; /* tests that have succeeded since it was last full */
+	atomic_bool full_noted; /* by another thread */
+	bool space_suspected;   /* a call has failed for lack of space */
+	bool space_doubted;     /* or for no known reason */
+	unsigned false_alarms;  /* tests that have succeeded since it was last full */
 	uint64_t probe_op;
 	uint64_t empty_block_op;
 	int64_t probed_at; /* mono */
@@ -238,16 +239,14 @@ struct worker {
 	int64_t refresh_paused_until; /* mono; see sync_read_requests() */
 	struct owner_bounds *bounds;
 	struct past_removals removed;
-	uint64_t deny_changes;     /* of the deny list, as last seen; 0: it is empty;
+	uint64_t deny_changes;  /* of the deny list, as last seen; 0: it is empty;
 				      UINT64_MAX: not seen yet */
-	int64_t deny_at;           /* mono; the next look at that */
-	struct call_list calls;    /* running ones */
-	size_t owed;               /* the same of all nodes */
-	struct arena *mem;         /* of one step */
-	struct arena *kept;        /* texts of nodes' options; under the lock */
-	pthread_mutex_t lock;      /* of what follows */
-	struct worker_node *shown; /* n_shown of them */
-	unsigned n_shown;
+	int64_t deny_at;        /* mono; the next look at that */
+	struct call_list calls; /* running ones */
+	size_t owed;            /* the same of all nodes */
+	struct arena *mem;      /* of one step */
+	struct arena *kept;     /* texts of nodes' options; under the lock */
+	pthread_mutex_t lock;   /* of what follows */
 	struct known_size known_sizes[KNOWN_SIZES]; /* a ring */
 	size_t n_known_sizes;
 	struct worker_node_options *added; /* orders: nodes to begin with */
@@ -287,6 +286,11 @@ static inline bool node_call(struct node *node, struct kubo_op op, uint64_t *id,
 /* Asks the node to connect to an address; how that goes is nobody's concern.  ERR_EXHAUSTED:
  * too many are being dialled, and this one is not. */
 bool node_dial(struct node *node, const char *addr, struct err *err) MUST_CHECK;
+
+/* The node that other threads see as this peer, or NULL.  The caller has the lock. */
+struct node *worker_find(const struct worker *w, uint32_t peer_no);
+/* The same, if they see it as up. */
+struct node *worker_find_up(const struct worker *w, uint32_t peer_no);
 
 /* A collection keeps fetches from beginning. */
 static inline bool node_gc_holds(const struct node *node)

@@ -390,20 +390,17 @@ static bool is_reading(const struct scrub *s, const struct cid *cid)
 static bool take_order(struct node *node, struct scrub_order *out)
 {
 	struct scrub *s = &node->scrub;
+	LOCKED(&node->worker->lock);
 	unsigned i = 0;
-	bool found;
 
-	pthread_mutex_lock(&node->worker->lock);
 	while (i < s->n_orders && is_reading_for(s, s->orders[i].owner) &&
 	       !is_reading(s, &s->orders[i].cid))
 		i++;
-	found = i < s->n_orders;
-	if (found) {
-		*out = s->orders[i];
-		memmove(&s->orders[i], &s->orders[i + 1], (--s->n_orders - i) * sizeof(*out));
-	}
-	pthread_mutex_unlock(&node->worker->lock);
-	return found;
+	if (i == s->n_orders)
+		return false;
+	*out = s->orders[i];
+	memmove(&s->orders[i], &s->orders[i + 1], (--s->n_orders - i) * sizeof(*out));
+	return true;
 }
 
 /* `add --wait` orders the check that its upload has queued, and need not read at the scrub's rate.  An

@@ -36,11 +36,11 @@ void space_see(struct node *node, enum kubo_outcome outcome)
 
 void worker_note_disk_full(struct worker *w, uint32_t peer_no)
 {
-	pthread_mutex_lock(&w->lock);
-	for (unsigned i = 0; i < w->n_shown; i++)
-		if (w->shown[i].peer_no == peer_no)
-			w->nodes[i]->full_noted = true;
-	pthread_mutex_unlock(&w->lock);
+	LOCKED(&w->lock);
+	struct node *node = worker_find(w, peer_no);
+
+	if (node)
+		node->full_noted = true;
 	worker_knock(w);
 }
 
@@ -61,13 +61,8 @@ bool space_step(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct worker *w = node->worker;
 	char seed[24];
-	bool noted;
 
-	pthread_mutex_lock(&w->lock);
-	noted = node->full_noted;
-	node->full_noted = false;
-	pthread_mutex_unlock(&w->lock);
-	node->space_suspected |= noted;
+	node->space_suspected |= atomic_exchange(&node->full_noted, false);
 	if (!(node->disk_full || node->space_suspected || node->space_doubted) || node->probe_op ||
 	    node->state != NODE_UP || node_gc_holds(node))
 		return true;

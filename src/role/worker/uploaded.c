@@ -88,17 +88,15 @@ void worker_release_root(const struct worker_loan *loan, const struct cid *cid)
 
 void *pin_lock_take(struct node *node, const struct cid *cid)
 {
-	bool is_free;
-	void *lock;
+	LOCKED(&node->worker->lock);
 
-	pthread_mutex_lock(&node->worker->lock);
-	is_free = !map_get(&node->pin_locks,
-			   cid_slice(cid)); /* by a call from before the node joined again */
+	/* A call from before the node joined again may still have it. */
+	if (map_get(&node->pin_locks, cid_slice(cid)))
+		return NULL;
 	for (const struct uploaded *u = LIST_FIRST(&node->uploaded); u; u = LIST_NEXT(u, link))
-		is_free &= !(u->wants_lock || u->has_news) || !cid_eq(&u->cid, cid);
-	lock = is_free ? map_ensure(&node->pin_locks, cid_slice(cid), 1) : NULL;
-	pthread_mutex_unlock(&node->worker->lock);
-	return lock;
+		if ((u->wants_lock || u->has_news) && cid_eq(&u->cid, cid))
+			return NULL;
+	return map_ensure(&node->pin_locks, cid_slice(cid), 1);
 }
 
 void pin_lock_release(struct node *node, void *lock)
@@ -112,28 +110,24 @@ void pin_lock_release(struct node *node, void *lock)
 
 void uploaded_end(const struct worker_loan *loan)
 {
-	struct node *node = loan->node;
-	struct uploaded *u;
+	LOCKED(&loan->node->worker->lock);
 
-	pthread_mutex_lock(&node->worker->lock);
-	LIST_FOREACH(u, &node->uploaded, link)
-	if (u->loan == loan) {
-		release(u);
-		u->loan = NULL;
+	for (struct uploaded *u = LIST_FIRST(&loan->node->uploaded); u; u = LIST_NEXT(u, link)) {
+		if (u->loan == loan) {
+			release(u);
+			u->loan = NULL;
+		}
 	}
-	pthread_mutex_unlock(&node->worker->lock);
 }
 
 bool uploaded_has(struct node *node, const struct cid *cid)
 {
-	const struct uploaded *u;
+	LOCKED(&node->worker->lock);
 
-	pthread_mutex_lock(&node->worker->lock);
-	LIST_FOREACH(u, &node->uploaded, link)
-	if (cid_eq(&u->cid, cid))
-		break;
-	pthread_mutex_unlock(&node->worker->lock);
-	return u != NULL;
+	for (const struct uploaded *u = LIST_FIRST(&node->uploaded); u; u = LIST_NEXT(u, link))
+		if (cid_eq(&u->cid, cid))
+			return true;
+	return false;
 }
 
 /* Moves the roots that need no more waiting to `due`.  One that has a task needs no report. */

@@ -18,27 +18,19 @@ const char *verify_state_name(enum verify_state state)
 
 bool worker_order_verify(struct worker *w, uint32_t peer_no, const struct verify_order *order)
 {
-	bool taken = false;
+	LOCKED(&w->lock);
+	struct node *node = worker_find_up(w, peer_no);
 
-	pthread_mutex_lock(&w->lock);
-	for (unsigned i = 0; i < w->n_shown; i++) {
-		struct node *node = w->nodes[i];
-
-		if (w->shown[i].peer_no != peer_no || w->shown[i].state != NODE_UP)
-			continue;
-		taken = order->cid.len == 0 || scrub_order(&node->scrub, order);
-		if (order->cid.len > 0)
-			break;
+	if (!node || (order->cid.len > 0 && !scrub_order(&node->scrub, order)))
+		return false;
+	if (order->cid.len == 0) {
 		node->verify_ordered = true;
 		node->deep_ordered |= order->deep;
-		w->shown[i].verification =
+		node->shown.verification =
 			(struct verification){ .state = VERIFY_QUEUED, .deep = node->deep_ordered };
-		break;
 	}
-	pthread_mutex_unlock(&w->lock);
-	if (taken)
-		worker_knock(w);
-	return taken;
+	worker_knock(w);
+	return true;
 }
 
 /* A deep check that is under way is not given up for a plain one. */

@@ -90,9 +90,6 @@ static bool add_node(struct worker *w, const struct worker_node_options *options
 	w->nodes = xrealloc(w->nodes, (w->n_nodes + 1) * sizeof(w->nodes[0]));
 	w->nodes[w->n_nodes++] = node;
 	w->n_driven++;
-	w->shown = xrealloc(w->shown, w->n_nodes * sizeof(w->shown[0]));
-	w->shown[w->n_nodes - 1] = (struct worker_node){ 0 };
-	w->n_shown = w->n_nodes;
 	return true;
 }
 
@@ -179,11 +176,13 @@ void worker_drop_node(struct worker *w, struct slice url)
 			w->added[kept++] = w->added[i];
 	w->n_added = kept;
 	for (unsigned i = 0; i < w->n_nodes; i++) {
-		if (!slice_eq_str(url, w->nodes[i]->options.kubo.url))
+		struct node *node = w->nodes[i];
+
+		if (!slice_eq_str(url, node->options.kubo.url))
 			continue;
-		w->nodes[i]->dropped = true;
-		w->shown[i] =
-			(struct worker_node){ .state = NODE_GONE, .failed = w->shown[i].failed };
+		node->dropped = true;
+		node->shown =
+			(struct worker_node){ .state = NODE_GONE, .failed = node->shown.failed };
 	}
 	pthread_mutex_unlock(&w->lock);
 	worker_knock(w);
@@ -220,7 +219,6 @@ void worker_free(struct worker *w)
 		xfree(w->nodes[i]);
 	}
 	xfree(w->nodes);
-	xfree(w->shown);
 	xfree(w->fetches);
 	xfree(w->added);
 	arena_free(w->kept);
@@ -312,12 +310,11 @@ static void show(struct worker *w)
 {
 	pthread_mutex_lock(&w->lock);
 	w->n_fetches = 0;
-	for (unsigned i = 0; i < w->n_nodes; i++)
-		node_show_fetches(w->nodes[i]);
 	for (unsigned i = 0; i < w->n_nodes; i++) {
-		const struct node *node = w->nodes[i];
-		struct worker_node *s = &w->shown[i];
+		struct node *node = w->nodes[i];
+		struct worker_node *s = &node->shown;
 
+		node_show_fetches(node);
 		if (node->dropped) {
 			*s = (struct worker_node){ .state = NODE_GONE, .failed = node->failed };
 			continue;
@@ -358,7 +355,7 @@ static void show(struct worker *w)
 			.replaces = node->replaces,
 			.unpinned_bytes = node->unpinned_bytes,
 		};
-		faults_publish(w->nodes[i]);
+		faults_publish(node);
 		if (node->verify_ordered)
 			s->verification = (struct verification){ .state = VERIFY_QUEUED,
 								 .deep = node->deep_ordered };
@@ -498,69 +495,68 @@ bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err
 
 unsigned worker_node_count(struct worker *w)
 {
-	unsigned n;
+	LOCKED(&w->lock);
 
-	pthread_mutex_lock(&w->lock);
-	n = w->n_shown;
-	pthread_mutex_unlock(&w->lock);
-	return n;
+	return w->n_nodes;
 }
 
 bool worker_node_at(struct worker *w, unsigned i, struct worker_node *out)
 {
-	bool found;
+	LOCKED(&w->lock);
 
-	pthread_mutex_lock(&w->lock);
-	found = i < w->n_shown;
-	if (found)
-		*out = w->shown[i];
-	pthread_mutex_unlock(&w->lock);
-	return found;
+	if (i < w->n_nodes)
+		*out = w->nodes[i]->shown;
+	return i < w->n_nodes;
+}
+
+struct node *worker_find(const struct worker *w, uint32_t peer_no)
+{
+	for (unsigned i = 0; i < w->n_nodes && peer_no > 0; i++)
+		if (w->nodes[i]->shown.peer_no == peer_no)
+			return w->nodes[i];
+	return NULL;
+}
+
+struct node *worker_find_up(const struct worker *w, uint32_t peer_no)
+{
+	struct node *node = worker_find(w, peer_no);
+
+	return node && node->shown.state == NODE_UP ? node : NULL;
 }
 
 bool worker_node_of(struct worker *w, uint32_t peer_no, struct worker_node *out)
 {
-	bool found = false;
+	LOCKED(&w->lock);
+	const struct node *node = worker_find(w, peer_no);
 
-	pthread_mutex_lock(&w->lock);
-	for (unsigned i = 0; i < w->n_shown && !found; i++) {
-		found = w->shown[i].peer_no == peer_no;
-		if (found)
-			*out = w->shown[i];
-	}
-	pthread_mutex_unlock(&w->lock);
-	return found;
+	if (node)
+		*out = node->shown;
+	return node != NULL;
 }
 
 bool worker_kubo_of(struct worker *w, uint32_t peer_no, struct kubo_node *out)
 {
-	bool found = false;
+	LOCKED(&w->lock);
+	const struct node *node = worker_find(w, peer_no);
 
-	pthread_mutex_lock(&w->lock);
-	for (unsigned i = 0; i < w->n_shown && !found; i++) {
-		found = w->shown[i].peer_no == peer_no && w->shown[i].state != NODE_DUPLICATE;
-		if (found)
-			*out = w->nodes[i]->options.kubo;
-	}
-	pthread_mutex_unlock(&w->lock);
-	return found;
+	if (node)
+		*out = node->options.kubo;
+	return node != NULL;
 }
 
 bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 {
-	*out = (struct worker_loan){ 0 };
-	pthread_mutex_lock(&w->lock);
-	for (unsigned i = 0; i < w->n_shown && !out->node; i++) {
-		const struct worker_node *shown = &w->shown[i];
+	LOCKED(&w->lock);
+	struct node *node = worker_find_up(w, peer_no);
 
-		if (shown->peer_no != peer_no || shown->state != NODE_UP || shown->gc != GC_NONE ||
-		    shown->cannot_write)
-			continue;
-		*out = (struct worker_loan){ w->nodes[i]->options.kubo, w->pin_name, w->nodes[i] };
-		atomic_fetch_add(&out->node->gc.loans, 1);
-	}
-	pthread_mutex_unlock(&w->lock);
-	return out->node != NULL;
+	*out = (struct worker_loan){ 0 };
+	if (!node || node->shown.gc != GC_NONE || node->shown.cannot_write)
+		return false;
+	*out = (struct worker_loan){ .kubo = node->options.kubo,
+				     .pin_name = w->pin_name,
+				     .node = node };
+	atomic_fetch_add(&node->gc.loans, 1);
+	return true;
 }
 
 void worker_return(struct worker_loan *loan)
@@ -573,59 +569,44 @@ void worker_return(struct worker_loan *loan)
 	*loan = (struct worker_loan){ 0 };
 }
 
-/* Is an order for this node about to be taken? */
-static bool stands(const struct worker *w, const struct worker_node *node)
-{
-	return w->gc_peer > 0 && node->peer_no == w->gc_peer && node->state == NODE_UP;
-}
-
 enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no, bool force)
 {
-	enum worker_gc result = WORKER_GC_NO_PEER;
+	LOCKED(&w->lock);
 
-	pthread_mutex_lock(&w->lock);
-	for (unsigned i = 0; i < w->n_shown; i++)
-		if (w->shown[i].peer_no == peer_no && w->shown[i].state == NODE_UP)
-			result = WORKER_GC_ORDERED;
-	for (unsigned i = 0; i < w->n_shown && result == WORKER_GC_ORDERED; i++)
-		if ((w->shown[i].gc != GC_NONE && w->shown[i].state == NODE_UP) ||
-		    stands(w, &w->shown[i]))
-			result = WORKER_GC_BUSY;
-	if (result == WORKER_GC_ORDERED) {
-		w->gc_peer = peer_no;
-		w->gc_force = force;
-	}
-	pthread_mutex_unlock(&w->lock);
-	if (result == WORKER_GC_ORDERED)
-		worker_knock(w);
-	return result;
+	if (!worker_find_up(w, peer_no))
+		return WORKER_GC_NO_PEER;
+	if (worker_find_up(w, w->gc_peer)) /* an order is about to be taken */
+		return WORKER_GC_BUSY;
+	for (unsigned i = 0; i < w->n_nodes; i++)
+		if (w->nodes[i]->shown.gc != GC_NONE && w->nodes[i]->shown.state == NODE_UP)
+			return WORKER_GC_BUSY;
+	w->gc_peer = peer_no;
+	w->gc_force = force;
+	worker_knock(w);
+	return WORKER_GC_ORDERED;
 }
 
 struct worker_fetch *worker_fetches(struct worker *w, struct arena *mem, size_t *n)
 {
-	struct worker_fetch *all;
+	LOCKED(&w->lock);
+	struct worker_fetch *all = arena_new_array(mem, struct worker_fetch, w->n_fetches);
 
-	pthread_mutex_lock(&w->lock);
-	*n = w->n_fetches;
-	all = arena_new_array(mem, struct worker_fetch, *n);
-	for (size_t i = 0; i < *n; i++)
-		all[i] = w->fetches[i];
-	pthread_mutex_unlock(&w->lock);
+	for (*n = 0; *n < w->n_fetches; ++*n)
+		all[*n] = w->fetches[*n];
 	return all;
 }
 
 bool worker_progress(struct worker *w, uint32_t peer_no, struct slice cid,
 		     struct kubo_progress *out)
 {
-	bool found = false;
+	LOCKED(&w->lock);
 
-	pthread_mutex_lock(&w->lock);
-	for (unsigned i = 0; i < w->n_fetches && !found; i++) {
-		found = w->fetches[i].peer_no == peer_no &&
-			slice_eq(cid_slice(&w->fetches[i].cid), cid);
-		if (found)
+	for (unsigned i = 0; i < w->n_fetches; i++) {
+		if (w->fetches[i].peer_no == peer_no &&
+		    slice_eq(cid_slice(&w->fetches[i].cid), cid)) {
 			*out = w->fetches[i].progress;
+			return true;
+		}
 	}
-	pthread_mutex_unlock(&w->lock);
-	return found;
+	return false;
 }
