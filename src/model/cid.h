@@ -45,6 +45,19 @@ bool cid_decode(struct slice bytes, struct cid *out, struct err *err);
  * Kubo prints: v0 as such, v1 in base32. */
 size_t cid_text(const struct cid *cid, char base, char out[CID_TEXT_MAX]);
 
+struct cid_string {
+	char text[CID_TEXT_MAX];
+};
+
+/* The text that Kubo prints.  Unless it is assigned, use it within the same expression. */
+static inline struct cid_string cid_string(const struct cid *cid)
+{
+	struct cid_string s;
+
+	cid_text(cid, 0, s.text);
+	return s;
+}
+
 unsigned cid_version(const struct cid *cid); /* 0 or 1 */
 uint64_t cid_codec(const struct cid *cid);   /* of a v0: CODEC_DAG_PB */
 

@@ -120,17 +120,15 @@ static enum gateway_outcome ask_once(struct fetch *f, const struct cid *cid, enu
 					   .pause_us = &f->turn->pause_us };
 	const char *query = "format=raw";
 	enum gateway_outcome outcome;
-	char text[CID_TEXT_MAX];
 
-	if (format ==
-	    FORMAT_CAR) { /* some gateways refuse dups=n, which is the default of the others */
+	/* Some gateways refuse dups=n, which is the default of the others. */
+	if (format == FORMAT_CAR) {
 		query = f->in->mode == PIN_DIRECT ? "format=car&dag-scope=block"
 						  : "format=car&dag-scope=all";
 		request.accept = "application/vnd.ipld.car; version=1; order=dfs";
 		request.take = take_car;
 	}
-	cid_text(cid, 0, text);
-	request.path = arena_printf(mem, "/ipfs/%s?%s", text, query);
+	request.path = arena_printf(mem, "/ipfs/%s?%s", cid_string(cid).text, query);
 	f->wasted = 0;
 	f->is_rejected = false;
 	outcome = gateways_get(f->in->delivery->options->gateways, f->gateway, &request, &f->why);
@@ -237,7 +235,6 @@ bool gateway_fetch(const struct gateway *gateway, struct intake *in, struct gate
 	CLEANUP(frontier_free) struct frontier *frontier = NULL;
 	const struct cid *root = &in->delivery->cid;
 	struct fetch f = { .gateway = gateway, .in = in, .turn = turn };
-	char text[CID_TEXT_MAX];
 	struct rand rand;
 
 	rand_init_system(&rand);
@@ -251,6 +248,5 @@ bool gateway_fetch(const struct gateway *gateway, struct intake *in, struct gate
 	turn->is_unusable = f.is_unusable || err->code == ERR_DENIED;
 	if (f.is_over || cid_eq(&f.missing, root))
 		return false;
-	cid_text(&f.missing, 0, text);
-	return err_wrap(err, "block %s", text);
+	return err_wrap(err, "block %s", cid_string(&f.missing).text);
 }

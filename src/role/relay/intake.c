@@ -188,15 +188,13 @@ static bool screen(struct intake *in, const struct cid *cid, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const struct deny *denied;
-	char text[CID_TEXT_MAX];
 
 	if (!deny_find(in->delivery->options->docs.store, cid, mem, &denied, err))
 		return false;
 	if (!denied)
 		return true;
-	cid_text(cid, 0, text);
 	in->met_denied_block = true;
-	return err_set(err, ERR_DENIED, "the block %s is on the deny list", text);
+	return err_set(err, ERR_DENIED, "the block %s is on the deny list", cid_string(cid).text);
 }
 
 /* Blocks that were already on the node use the grant up too, because they count towards the quota. */

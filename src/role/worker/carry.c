@@ -82,15 +82,12 @@ static struct task_action decide(struct node *node, struct task *t, const struct
 
 static void note_repairs(struct node *node, const struct task *t, const struct task_action *a)
 {
-	char text[CID_TEXT_MAX];
-
-	if (a->notes & (NOTE_DAMAGED | NOTE_REPAIRED))
-		cid_text(&t->cid, 0, text);
 	if (a->notes & NOTE_DAMAGED)
-		log_warn("the copy of %s on node %u is damaged: %s", text, node->peer_no,
-			 a->damage);
+		log_warn("the copy of %s on node %u is damaged: %s", cid_string(&t->cid).text,
+			 node->peer_no, a->damage);
 	if (a->notes & NOTE_REPAIRED) {
-		log_info("the copy of %s on node %u is repaired", text, node->peer_no);
+		log_info("the copy of %s on node %u is repaired", cid_string(&t->cid).text,
+			 node->peer_no);
 		node->scrub.counts.repaired++;
 	}
 	if (a->notes & NOTE_READ_WHOLE)
@@ -135,14 +132,13 @@ static bool start(struct node *node, struct task *t, struct kubo_op op, struct e
 	void *lock = changes_own_pin(&op) ? pin_lock_take(node, &t->cid) : NULL;
 	const struct task_event later = { .kind = EVENT_RETRY_AT,
 					  .at_us = node_mono_us(node) + US_PER_S };
-	char text[CID_TEXT_MAX];
+	const struct cid_string own = cid_string(&t->cid);
 
 	if (!lock && changes_own_pin(&op)) {
 		node_place(node, t, decide(node, t, &later).due_us);
 		return true;
 	}
-	cid_text(&t->cid, 0, text);
-	op.cid = op.cid ? op.cid : text;
+	op.cid = op.cid ? op.cid : own.text;
 	if (!node_call_for((struct call){ .node = node, .task = t, .pin_lock = lock }, op, &t->op,
 			   err)) {
 		pin_lock_release(node, lock);

@@ -233,16 +233,16 @@ static bool probe(struct node *node, const struct confirm_query *query, enum kub
 		  struct err *err)
 {
 	struct confirm_query *kept = xmalloc(sizeof(*kept));
-	char text[CID_TEXT_MAX];
 	const bool of_block = query->request.check == CONFIRM_BLOCK;
+	const struct cid_string cid =
+		scrub_target(&query->cid, of_block ? PIN_DIRECT : PIN_RECURSIVE);
 	const struct kubo_op op = { .kind = of_block ? KUBO_DAG_EXPORT : KUBO_PIN_LS,
-				    .cid = text,
+				    .cid = cid.text,
 				    .type = type,
 				    .timeout_us = REPLY_TIMEOUT_US };
 
 	*kept = *query;
 	kept->probed = type;
-	scrub_target(&query->cid, of_block ? PIN_DIRECT : PIN_RECURSIVE, text);
 	if (!node_call_for((struct call){ .node = node, .query = kept }, op, &(uint64_t){ 0 },
 			   err)) {
 		xfree(kept);

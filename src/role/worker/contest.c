@@ -11,15 +11,14 @@
 static bool ask(struct node *newcomer, struct node *asked, struct err *err)
 {
 	struct contest *c = &newcomer->contest;
-	char text[CID_TEXT_MAX];
 
 	for (unsigned i = 0; i < c->sample.n; i++) {
 		const struct call purpose = { .node = asked, .newcomer = newcomer, .sampled = i };
+		const struct cid_string cid = cid_string(&c->sample.cids[i]);
 
-		cid_text(&c->sample.cids[i], 0, text);
 		for (enum kubo_type type = KUBO_DIRECT; type <= KUBO_RECURSIVE; type++) {
 			const struct kubo_op op = { .kind = KUBO_PIN_LS,
-						    .cid = text,
+						    .cid = cid.text,
 						    .type = type };
 
 			if (!node_call_for(purpose, op, &(uint64_t){ 0 }, err)) {

@@ -8,10 +8,7 @@
 
 bool empty_block_offer(struct node *node, const struct task *t, struct err *err)
 {
-	char text[CID_TEXT_MAX];
-
-	cid_text(&t->cid, 0, text);
-	if (t->call.progress.nodes == 0 && strcmp(text, KUBO_EMPTY_BLOCK) != 0)
+	if (t->call.progress.nodes == 0 && strcmp(cid_string(&t->cid).text, KUBO_EMPTY_BLOCK) != 0)
 		return true;
 	if (node->empty_block_op || node_gc_holds(node))
 		return true;

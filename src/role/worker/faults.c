@@ -94,14 +94,9 @@ static void begin_round(struct node *node, int64_t *due_us)
 					   (f->needs_pin_test ? TEST_BIT(TEST_PIN_ADD) : 0));
 
 	f->round = allowed & take_questions(node);
-	for (enum self_test test = 0; wanted >> test; test++) {
-		if (!(wanted & TEST_BIT(test)))
-			continue;
-		if (f->due_at[test] <= node_mono_us(node))
+	for (enum self_test test = 0; wanted >> test; test++)
+		if (wanted & TEST_BIT(test) && node_is_due(node, f->due_at[test], due_us))
 			f->round |= TEST_BIT(test);
-		else if (f->due_at[test] < *due_us)
-			*due_us = f->due_at[test];
-	}
 	if (f->round & PIN_TESTS)
 		f->round |= PIN_TESTS;
 	f->suspected &= ~f->round;
@@ -112,7 +107,6 @@ bool faults_step(struct node *node, int64_t *due_us, struct err *err)
 	static const struct cid nothing = { .len = 4, .bytes = { 1, CODEC_RAW, 0, 0 } };
 	struct node_faults *f = &node->faults;
 	struct rand *rand = node->worker->options.rand;
-	char pin[CID_TEXT_MAX];
 
 	if (f->op || node->state != NODE_UP)
 		return true;
@@ -122,13 +116,12 @@ bool faults_step(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	if (f->pin.len == 0)
 		(void)root_block_anchor(&nothing, rand_u64(rand), &f->pin);
-	cid_text(&f->pin, 0, pin);
 	f->running = (enum self_test)__builtin_ctz(f->round);
 	return node_call(node,
 			 (struct kubo_op){ .kind = KUBO_SELF_TEST,
 					   .test = f->running,
 					   .nonce = rand_u64(rand),
-					   .cid = pin,
+					   .cid = cid_string(&f->pin).text,
 					   .name = node->worker->pin_name,
 					   .addr = node->peer_id },
 			 &f->op, err);

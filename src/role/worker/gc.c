@@ -66,7 +66,7 @@ static bool has_unprotected_fetch(const struct node *node)
 {
 	const struct task_view view = node_view(node);
 
-	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
+	FOR_EACH_RUNNING (t, node)
 		if (partial_is_growing(t) && !partial_may_be_protected(t, &view))
 			return !node->gc.force;
 	return false;
@@ -75,7 +75,7 @@ static bool has_unprotected_fetch(const struct node *node)
 /* A fetch that was interrupted first walks the blocks that it has.  That may take longer than worker.gc_pause. */
 static bool has_resuming_fetch(const struct node *node)
 {
-	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
+	FOR_EACH_RUNNING (t, node)
 		if (partial_is_growing(t) && partial_walked(t) < t->partial.facts.bytes)
 			return true;
 	return false;
@@ -101,7 +101,7 @@ static bool postpone(struct node *node, struct err *err)
 	node->gc.phase = GC_NONE;
 	node->gc.is_postponed = true;
 	protect_reset(node);
-	for (struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
+	FOR_EACH_RUNNING (t, node)
 		if (!task_send(node, t, (struct task_event){ .kind = EVENT_UNPROTECTED }, err))
 			return false;
 	return true;

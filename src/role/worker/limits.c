@@ -32,7 +32,7 @@ static struct node_room room_of(const struct node *node)
 				  .used = node->used_bytes,
 				  .full_at = node->limits.full_at };
 
-	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running)) {
+	FOR_EACH_RUNNING (t, node) {
 		if (is_online_fetch(t) && t->partial.facts.min_size > 0) {
 			const struct room_fetch fetch = room_fetch_of(t);
 
@@ -75,13 +75,12 @@ int64_t limits_next_start(const struct node *node)
 	if (room_takes_another(room, node->n_fetching))
 		return 0;
 	now = node_mono_us(node);
-	for (const struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running)) {
+	FOR_EACH_RUNNING (t, node) {
 		n_unreported += t->call.holds_slot && t->step == TASK_PROBING;
 		if (!is_online_fetch(t) || t->call.started_at + REPORT_US <= now)
 			continue;
 		n_unreported++;
-		if (t->call.started_at + REPORT_US < first_report)
-			first_report = t->call.started_at + REPORT_US;
+		sooner(&first_report, t->call.started_at + REPORT_US);
 	}
 	return room_takes_another(room, n_unreported) ? 0 : first_report;
 }
@@ -123,7 +122,7 @@ void limits_measured(struct node *node)
 		limits->full_at = limits->full_for_us = 0;
 	else if (node_mono_us(node) > limits->full_until)
 		limits->full_at = 0;
-	for (struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running))
+	FOR_EACH_RUNNING (t, node)
 		if (is_online_fetch(t))
 			task_tell(node, t, (struct task_event){ .kind = EVENT_MEASURED });
 }
@@ -272,7 +271,7 @@ static void stop_fetches(struct node *node)
 {
 	const struct node_room room = room_of(node);
 
-	for (struct task *t = LIST_FIRST(&node->running); t; t = LIST_NEXT(t, running)) {
+	FOR_EACH_RUNNING (t, node) {
 		const struct room_fetch fetch = room_fetch_of(t);
 
 		if (!is_online_fetch(t) || t->fetch.is_stopped)
@@ -355,8 +354,7 @@ bool limits_step(struct node *node, int64_t *due_us, struct err *err)
 	if (limits->may_have_limited && node->state == NODE_UP && !node_cannot_write(node)) {
 		if (node_mono_us(node) >= limits->resume_at)
 			resume_fetches(node);
-		if (limits->resume_at < *due_us)
-			*due_us = limits->resume_at;
+		sooner(due_us, limits->resume_at);
 	}
 	if (limits->walked == limits->asked)
 		return true;

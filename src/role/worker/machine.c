@@ -226,11 +226,8 @@ static void begin(struct task *t, struct move *m)
 static void export(struct task *t, struct move *m, enum task_step step, enum pin_mode mode,
 		   struct kubo_op op)
 {
-	char *target = arena_new_array(m->view->mem, char, CID_TEXT_MAX);
-
-	scrub_target(&t->cid, mode, target);
 	op.kind = KUBO_DAG_EXPORT;
-	op.cid = target;
+	op.cid = arena_printf(m->view->mem, "%s", scrub_target(&t->cid, mode).text);
 	call(t, m, step, op);
 }
 
@@ -997,7 +994,6 @@ static bool is_narrowing_due(const struct task *t)
 
 static void call_anchor(struct task *t, struct move *m, enum task_step step, struct kubo_op op)
 {
-	char *text = arena_new_array(m->view->mem, char, CID_TEXT_MAX);
 	struct cid anchor;
 	bool exists;
 
@@ -1005,8 +1001,7 @@ static void call_anchor(struct task *t, struct move *m, enum task_step step, str
 		t->pin.anchor_nonce = rand_u64(m->view->rand);
 	exists = root_block_anchor(&t->cid, t->pin.anchor_nonce, &anchor);
 	assert(exists);
-	cid_text(&anchor, 0, text);
-	op.cid = text;
+	op.cid = arena_printf(m->view->mem, "%s", cid_string(&anchor).text);
 	call(t, m, step, op);
 }
 

@@ -136,12 +136,11 @@ bool measure_add_stored(struct node *node, struct slice cid, struct arena *mem, 
 
 static bool start(struct node *node, struct measurement *entry, struct err *err)
 {
-	char text[CID_TEXT_MAX];
-	struct kubo_op op = { .kind = copy_read_mode(&entry->copy) == PIN_DIRECT ? KUBO_BLOCK_STAT
-										 : KUBO_DAG_STAT,
-			      .cid = text };
+	const bool is_direct = copy_read_mode(&entry->copy) == PIN_DIRECT;
+	const struct cid_string cid = cid_string(&entry->cid);
+	const struct kubo_op op = { .kind = is_direct ? KUBO_BLOCK_STAT : KUBO_DAG_STAT,
+				    .cid = cid.text };
 
-	cid_text(&entry->cid, 0, text);
 	if (!node_call(node, op, &entry->op, err)) {
 		remove_entry(node, entry);
 		return false;
@@ -189,7 +188,6 @@ static bool report(struct node *node, struct measurement *entry, uint64_t size, 
 bool measure_done(struct node *node, const struct kubo_done *done, struct err *err)
 {
 	struct measurement *entry = LIST_FIRST(&node->measure_running);
-	char text[CID_TEXT_MAX];
 	bool ok = true;
 
 	node->n_measuring--;
@@ -197,12 +195,11 @@ bool measure_done(struct node *node, const struct kubo_done *done, struct err *e
 		entry = LIST_NEXT(entry, link);
 	if (!entry) /* dropped while the call ran */
 		return true;
-	if (done->outcome == KUBO_OK) {
+	if (done->outcome == KUBO_OK)
 		ok = report(node, entry, done->size_bytes, err);
-	} else {
-		cid_text(&entry->cid, 0, text);
-		log_debug("node %u cannot measure %s: %s", node->peer_no, text, done->text);
-	}
+	else
+		log_debug("node %u cannot measure %s: %s", node->peer_no,
+			  cid_string(&entry->cid).text, done->text);
 	remove_entry(node, entry);
 	return ok;
 }

@@ -195,6 +195,10 @@ struct node {
 	uint64_t pinned, unpinned, failed, lost, repaired;
 };
 
+/* The tasks that have a call. */
+#define FOR_EACH_RUNNING(t, node) \
+	for (struct task *t = LIST_FIRST(&(node)->running); t; t = LIST_NEXT(t, running))
+
 LIST_HEAD(call_list, call);
 
 #define KNOWN_SIZES 256
@@ -317,6 +321,21 @@ static inline unsigned node_slots(const struct node *node, bool newcomer)
 static inline int64_t node_mono_us(const struct node *node)
 {
 	return clock_mono_us(node->worker->options.clock);
+}
+
+static inline void sooner(int64_t *due_us, int64_t at)
+{
+	if (at < *due_us)
+		*due_us = at;
+}
+
+/* Whether that time (mono) has come.  If not, *due_us is lowered to it. */
+static inline bool node_is_due(const struct node *node, int64_t at, int64_t *due_us)
+{
+	if (at <= node_mono_us(node))
+		return true;
+	sooner(due_us, at);
+	return false;
 }
 
 static inline int64_t node_wall_us(const struct node *node)
@@ -532,8 +551,7 @@ int64_t node_judge_tasks(struct node *node);
 
 /* ---- watch.c: running fetches -------------------------------------------------------- */
 
-/* Tells of fetches that last and takes slots from those that get nothing; *due_us: when to look
- * at them again. */
+/* Reports the fetches that last, takes slots from those that get nothing, and lowers *due_us. */
 bool node_watch(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 /* Does a fetch run of which nobody knows yet whether it gets anything? */
 bool node_is_trying(const struct node *node);

@@ -160,37 +160,28 @@ static bool check_fate(struct node *node, struct unfinished *entry, struct err *
 
 static bool search(struct node *node, const struct unfinished *entry, struct err *err)
 {
-	char root[CID_TEXT_MAX], block[CID_TEXT_MAX];
-
-	cid_text(&entry->cid, 0, root);
-	cid_text(&node->protection.sought, 0, block);
 	return node_call(node,
-			 (struct kubo_op){ .kind = KUBO_DAG_FIND, .cid = root, .to_cid = block },
+			 (struct kubo_op){ .kind = KUBO_DAG_FIND,
+					   .cid = cid_string(&entry->cid).text,
+					   .to_cid = cid_string(&node->protection.sought).text },
 			 &node->protection.op, err);
 }
 
 static void end_search(struct protection *p)
 {
-	char block[CID_TEXT_MAX];
-
-	cid_text(&p->sought, 0, block);
-	p->sought.len = 0;
 	if (!p->is_sought_found)
 		(void)snprintf(p->error, sizeof(p->error), "Kubo cannot decode the block %.100s",
-			       block);
+			       cid_string(&p->sought).text);
+	p->sought.len = 0;
 }
 
 static bool examine_suspect(struct node *node, struct err *err)
 {
 	struct protection *p = &node->protection;
-	char text[CID_TEXT_MAX];
+	const enum kubo_kind kind = p->is_suspect_corrupt ? KUBO_BLOCK_RM : KUBO_DAG_EXPORT;
+	const struct cid_string block = scrub_target(&p->suspect, PIN_DIRECT);
 
-	scrub_target(&p->suspect, PIN_DIRECT, text);
-	return node_call(node,
-			 (struct kubo_op){ .kind = p->is_suspect_corrupt ? KUBO_BLOCK_RM
-									 : KUBO_DAG_EXPORT,
-					   .cid = text },
-			 &p->op, err);
+	return node_call(node, (struct kubo_op){ .kind = kind, .cid = block.text }, &p->op, err);
 }
 
 static bool write_next(struct node *node, struct err *err)
@@ -289,15 +280,13 @@ static void after_search(struct protection *p, bool found)
 static void after_examining(struct node *node, const struct kubo_done *done)
 {
 	struct protection *p = &node->protection;
-	char text[CID_TEXT_MAX];
 
 	p->is_suspect_corrupt = done->kind == KUBO_DAG_EXPORT && done->outcome == KUBO_CORRUPT;
 	if (p->is_suspect_corrupt)
 		return;
-	cid_text(&p->suspect, 0, text);
 	if (done->kind == KUBO_BLOCK_RM && done->outcome == KUBO_OK && done->found) {
 		log_warn("node %u has deleted the corrupt block %s of unfinished content",
-			 node->peer_no, text);
+			 node->peer_no, cid_string(&p->suspect).text);
 		p->n_dropped++;
 		scrub_note_corrupt(node, true);
 	} else if (unfinished_blame(p->list, p->n) == 0) {
@@ -402,7 +391,6 @@ bool protect_give_way(struct node *node, uint64_t bytes)
 
 static bool report_collected(struct node *node, const struct unfinished *entry, struct err *err)
 {
-	char text[CID_TEXT_MAX];
 	struct task *t;
 
 	if (entry->fate == UNFINISHED_ABSENT && entry->bytes == 0)
@@ -412,12 +400,12 @@ static bool report_collected(struct node *node, const struct unfinished *entry, 
 		return false;
 	if (!t || !t->copy.desired || copy_state(&t->copy) == COPY_PINNED)
 		return true;
-	cid_text(&entry->cid, 0, text);
 	if (t->partial.facts.bytes > 0)
 		log_info("garbage collection on node %u has deleted up to %s of the unfinished "
 			 "content %s",
 			 node->peer_no,
-			 size_text((double)t->partial.facts.bytes, node->worker->mem), text);
+			 size_text((double)t->partial.facts.bytes, node->worker->mem),
+			 cid_string(&entry->cid).text);
 	return task_send(node, t,
 			 (struct task_event){ .kind = EVENT_DELETED,
 					      .yes = entry->fate == UNFINISHED_UNDECODABLE },

@@ -234,12 +234,9 @@ static void owe(struct node *node, size_t reports)
 static size_t count_owed(struct node *node)
 {
 	size_t owed = inventory_owes(node->inventory) + node->n_confirming;
-	const struct task *t;
 
-	LIST_FOREACH(t, &node->running, running)
-	{
+	FOR_EACH_RUNNING (t, node)
 		owed += owed_by(t);
-	}
 	owe(node, owed - node->n_patient);
 	return owed;
 }

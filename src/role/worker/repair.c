@@ -45,10 +45,8 @@ bool repair_step(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	if (node->state != NODE_UP || node_gc_holds(node))
 		return true;
-	if (node_mono_us(node) < node->drop_at) {
-		*due_us = node->drop_at < *due_us ? node->drop_at : *due_us;
+	if (!node_is_due(node, node->drop_at, due_us))
 		return true;
-	}
 	node->drop_wanted = false;
 	log_info("node %u reads its repository to delete corrupt blocks", node->peer_no);
 	return node_call(node, (struct kubo_op){ .kind = KUBO_REPO_VERIFY }, &node->drop_op, err);
@@ -90,15 +88,13 @@ void repair_reconsider(struct node *node)
 
 void repair_sources_known(struct node *node, const struct cid *lacking, size_t n)
 {
-	char text[CID_TEXT_MAX];
 	struct err err;
 
 	if (n > 0) {
-		cid_text(&lacking[0], 0, text);
 		log_warn(
 			"node %u keeps its corrupt blocks, because no other node has %zu of them, "
 			"such as %s; to delete them all, run `ipfs repo verify --drop` on the node",
-			node->peer_no, n, text);
+			node->peer_no, n, cid_string(&lacking[0]).text);
 		refuse_drop(node, NO_SOURCE);
 		return;
 	}

@@ -17,11 +17,11 @@
 #define ORDERS_MAX       1000                 /* of one node */
 #define OWNER_ORDERS_MAX 100
 
-void scrub_target(const struct cid *cid, enum pin_mode mode, char out[CID_TEXT_MAX])
+struct cid_string scrub_target(const struct cid *cid, enum pin_mode mode)
 {
 	const struct cid target = mode == PIN_DIRECT ? root_block_raw(cid) : *cid;
 
-	cid_text(&target, 0, out);
+	return cid_string(&target);
 }
 
 /* ---- one copy ---- */
@@ -81,12 +81,9 @@ static bool is_urgent(const struct node *node, const struct scrub_reader *reader
 
 static bool read_blocks(struct node *node, struct scrub_reader *reader, struct err *err)
 {
-	char text[CID_TEXT_MAX];
-
-	scrub_target(&reader->of.cid, reader->mode, text);
 	return node_call(node,
 			 (struct kubo_op){ .kind = KUBO_DAG_EXPORT,
-					   .cid = text,
+					   .cid = scrub_target(&reader->of.cid, reader->mode).text,
 					   .bytes_per_s =
 						   is_urgent(node, reader) ? 0 : node->scrub.rate },
 			 &reader->op, err);
@@ -95,11 +92,11 @@ static bool read_blocks(struct node *node, struct scrub_reader *reader, struct e
 static bool probe(struct node *node, struct scrub_reader *reader, enum kubo_type type,
 		  struct err *err)
 {
-	char text[CID_TEXT_MAX];
+	const struct cid_string cid = cid_string(&reader->of.cid);
 
-	cid_text(&reader->of.cid, 0, text);
 	reader->probed = type;
-	return node_call(node, (struct kubo_op){ .kind = KUBO_PIN_LS, .cid = text, .type = type },
+	return node_call(node,
+			 (struct kubo_op){ .kind = KUBO_PIN_LS, .cid = cid.text, .type = type },
 			 &reader->op, err);
 }
 
@@ -166,7 +163,6 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 		     const struct kubo_done *done, struct err *err)
 {
 	struct scrub_counts *counts = &node->scrub.counts;
-	char text[CID_TEXT_MAX];
 	const bool quiet = !reader->ordered && !reader->was_skipped;
 	const char *damage = damage_of(node, reader, done);
 	struct bus_msg msg = { 0 };
@@ -203,8 +199,8 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 					: report(node, &msg, CHECK_DAMAGED, damage, err);
 	}
 	counts->skipped++;
-	cid_text(&reader->of.cid, 0, text);
-	log_info("the copy of %s on node %u is not checked: %s", text, node->peer_no, done->text);
+	log_info("the copy of %s on node %u is not checked: %s", cid_string(&reader->of.cid).text,
+		 node->peer_no, done->text);
 	return report(node, &msg, CHECK_SKIPPED, done->text, err);
 }
 
@@ -503,12 +499,8 @@ static bool step_repeats(struct node *node, int64_t *due_us, struct err *err)
 		if (r->again_at && (!next || r->again_at < next->again_at))
 			next = r;
 	}
-	if (!next)
+	if (!next || !node_is_due(node, next->again_at, due_us))
 		return true;
-	if (node_mono_us(node) < next->again_at) {
-		*due_us = next->again_at < *due_us ? next->again_at : *due_us;
-		return true;
-	}
 	if (!read_blocks(node, next, err))
 		return false;
 	next->again_at = 0;

@@ -61,7 +61,7 @@ struct scrub {
 struct node;
 
 /* The CID whose export checks a copy of this mode. */
-void scrub_target(const struct cid *cid, enum pin_mode mode, char out[CID_TEXT_MAX]);
+struct cid_string scrub_target(const struct cid *cid, enum pin_mode mode);
 
 /* Queues the check of one copy.  The caller holds the worker's lock.  False if too many wait. */
 bool scrub_order(struct scrub *scrub, const struct verify_order *order);

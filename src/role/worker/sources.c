@@ -149,7 +149,6 @@ bool sources_step(struct node *node, int64_t *due_us, struct err *err)
 		}
 		ok = ask_next_peer(node, s, err);
 	}
-	if (s->give_up_at < *due_us)
-		*due_us = s->give_up_at;
+	sooner(due_us, s->give_up_at);
 	return ok;
 }

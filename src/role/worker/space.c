@@ -66,10 +66,8 @@ bool space_step(struct node *node, int64_t *due_us, struct err *err)
 	if (!(node->disk_full || node->space_suspected || node->space_doubted) || node->probe_op ||
 	    node->state != NODE_UP || node_gc_holds(node))
 		return true;
-	if (node_mono_us(node) < probe_time(node)) {
-		*due_us = probe_time(node) < *due_us ? probe_time(node) : *due_us;
+	if (!node_is_due(node, probe_time(node), due_us))
 		return true;
-	}
 	node->space_suspected = node->space_doubted = false;
 	node->probed_at = node_mono_us(node);
 	(void)snprintf(seed, sizeof(seed), "%016" PRIx64, rand_u64(w->options.rand));

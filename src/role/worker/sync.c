@@ -105,8 +105,7 @@ static void poll_when_due(struct node *node, int64_t *due_us)
 		node->sync_after.len = 0;
 		node->poll_at = now + every_us;
 	}
-	if (node->poll_at < *due_us)
-		*due_us = node->poll_at;
+	sooner(due_us, node->poll_at);
 }
 
 /* A poll has as much room as new assignments.  Beyond that it becomes a sync, which waits for room. */

@@ -2,20 +2,18 @@
 #include "planning/wanted.h"
 #include "role/worker/node.h"
 
-static struct job_run job_of(const struct node *node, const struct task *t, char text[CID_TEXT_MAX])
+static struct job_run job_of(const struct node *node, const struct task *t, const char *cid)
 {
 	return (struct job_run){ .job = JOB_UNPIN,
 				 .peer = node->peer_no,
-				 .subject = SLICE_OF(text, cid_text(&t->cid, 0, text)),
+				 .subject = slice_str(cid),
 				 .at_once =
 					 !t->unpin_fails && t->copy.attempts >= JOB_FAILURES_MIN };
 }
 
 void unpin_report_failure(struct node *node, struct task *t, const char *reason)
 {
-	char text[CID_TEXT_MAX];
-
-	jobs_fail(node->worker->jobs, job_of(node, t, text), reason);
+	jobs_fail(node->worker->jobs, job_of(node, t, cid_string(&t->cid).text), reason);
 	t->unpin_fails = true;
 }
 
@@ -42,10 +40,8 @@ void unpin_retry_stuck(struct node *node)
 
 void unpin_clear_failure(struct node *node, struct task *t)
 {
-	char text[CID_TEXT_MAX];
-
 	if (t->unpin_fails)
-		jobs_clear(node->worker->jobs, job_of(node, t, text));
+		jobs_clear(node->worker->jobs, job_of(node, t, cid_string(&t->cid).text));
 	t->unpin_fails = false;
 }
 

@@ -158,10 +158,8 @@ static void take_due(struct node *node, struct uploaded_list *due, int64_t *due_
 			u->ended_at = now;
 			u->due_at = now + ORDER_WAIT_US;
 		}
-		if (u->pinned && u->due_at > now) {
-			*due_us = u->due_at < *due_us ? u->due_at : *due_us;
+		if (u->pinned && !node_is_due(node, u->due_at, due_us))
 			continue;
-		}
 		LIST_REMOVE(u, link);
 		LIST_INSERT_HEAD(due, u, link);
 	}
@@ -205,7 +203,7 @@ static bool report_if_unknown(struct node *node, struct uploaded *u, bool *known
 static void check_again(struct node *node, struct uploaded *u, int64_t *due_us)
 {
 	u->due_at = node_mono_us(node) + ORDER_WAIT_US;
-	*due_us = u->due_at < *due_us ? u->due_at : *due_us;
+	sooner(due_us, u->due_at);
 	pthread_mutex_lock(&node->worker->lock);
 	LIST_INSERT_HEAD(&node->uploaded, u, link);
 	pthread_mutex_unlock(&node->worker->lock);

@@ -12,10 +12,9 @@
 static struct task *next_to_lend(const struct node *node)
 {
 	unsigned lent = 0;
-	struct task *t, *first = NULL;
+	struct task *first = NULL;
 
-	LIST_FOREACH(t, &node->running, running)
-	{
+	FOR_EACH_RUNNING (t, node) {
 		if (t->step != TASK_FETCHING)
 			continue;
 		lent += task_has_lent(t);
@@ -57,49 +56,35 @@ static bool weigh(struct node *node, struct task *t, struct err *err)
 	return !grew || t->call.grows || empty_block_offer(node, t, err);
 }
 
-/* Its owner can read an upload from the first report on, so a long read-back does not hold that up. */
-static bool watch_read_back(struct node *node, struct task *t, int64_t now, int64_t *due_us,
-			    struct err *err)
+/* What is done at once is reported once. */
+static bool report_start(struct node *node, struct task *t, int64_t delay_us, int64_t *due_us,
+			 struct err *err)
 {
-	const int64_t tell_at = t->call.started_at + TELL_US;
-
-	if (t->attempt.told_pinning || !task_reads_first(t))
+	if (t->attempt.told_pinning || !node_is_due(node, t->call.started_at + delay_us, due_us))
 		return true;
-	if (now < tell_at) {
-		*due_us = tell_at < *due_us ? tell_at : *due_us;
-		return true;
-	}
 	return task_send(node, t, (struct task_event){ .kind = EVENT_LASTS }, err);
 }
 
-static void watch_repair(struct node *node, struct task *t, int64_t now, int64_t *due_us)
+/* Its owner can read an upload from the first report on, so a long read-back does not hold that up. */
+static bool watch_repair(struct node *node, struct task *t, int64_t *due_us, struct err *err)
 {
 	struct task_event event = { .kind = EVENT_PROGRESS };
 
-	if (!task_is_damaged(t) ||
-	    !kubo_progress(node->worker->options.kubo, t->op, &event.progress))
-		return;
-	task_tell(node, t, event);
-	if (t->call.is_cancelled)
-		*due_us = now;
-	else if (now + REPAIR_STILL_US < *due_us)
-		*due_us = now + REPAIR_STILL_US;
+	if (task_is_damaged(t) &&
+	    kubo_progress(node->worker->options.kubo, t->op, &event.progress)) {
+		task_tell(node, t, event);
+		sooner(due_us, node_mono_us(node) + (t->call.is_cancelled ? 0 : REPAIR_STILL_US));
+	}
+	return !task_reads_first(t) || report_start(node, t, TELL_US, due_us, err);
 }
 
-/* Looks at one fetch; *next: when to look again. */
-static bool watch(struct node *node, struct task *t, int64_t now, int64_t *next, struct err *err)
+static bool watch_fetch(struct node *node, struct task *t, int64_t *due_us, struct err *err)
 {
-	int64_t tell_at = t->call.started_at + report_delay(node, t);
-
-	/* What is done at once is reported once. */
-	if (!t->attempt.told_pinning && now >= tell_at &&
-	    !task_send(node, t, (struct task_event){ .kind = EVENT_LASTS }, err))
+	if (!report_start(node, t, report_delay(node, t), due_us, err))
 		return false;
-	if (t->call.weigh_at <= now && !weigh(node, t, err))
+	if (t->call.weigh_at <= node_mono_us(node) && !weigh(node, t, err))
 		return false;
-	*next = t->call.weigh_at;
-	if (!t->attempt.told_pinning && tell_at < *next)
-		*next = tell_at;
+	sooner(due_us, t->call.weigh_at);
 	return true;
 }
 
@@ -128,10 +113,9 @@ static bool goes_before(const struct task *a, const struct task *b, int64_t now)
 /* NULL: none. */
 static struct task *first_to_go(const struct node *node, int64_t now)
 {
-	struct task *t, *first = NULL;
+	struct task *first = NULL;
 
-	LIST_FOREACH(t, &node->running, running)
-	{
+	FOR_EACH_RUNNING (t, node) {
 		if (t->step != TASK_FETCHING || !t->call.is_patient || t->call.grows)
 			continue;
 		if (!first || goes_before(t, first, now))
@@ -142,30 +126,21 @@ static struct task *first_to_go(const struct node *node, int64_t now)
 
 bool node_watch(struct node *node, int64_t *due_us, struct err *err)
 {
-	const struct worker_policy *policy = &node->worker->policy;
-	int64_t now = node_mono_us(node), due = INT64_MAX, next;
-	struct task *t;
+	const int64_t now = node_mono_us(node);
+	struct task *first;
 
-	LIST_FOREACH(t, &node->running, running)
-	{
-		if (t->step == TASK_REPAIRING)
-			watch_repair(node, t, now, &due);
-		if (t->step == TASK_REPAIRING && !watch_read_back(node, t, now, &due, err))
+	FOR_EACH_RUNNING (t, node) {
+		if (t->step == TASK_REPAIRING && !watch_repair(node, t, due_us, err))
 			return false;
-		if (t->step != TASK_FETCHING)
-			continue;
-		if (!watch(node, t, now, &next, err))
+		if (t->step == TASK_FETCHING && !watch_fetch(node, t, due_us, err))
 			return false;
-		if (next < due)
-			due = next;
 	}
 	lend_slots(node);
-	t = node->n_patient > policy->max_patient ? first_to_go(node, now) : NULL;
-	if (t) {
-		task_tell(node, t, (struct task_event){ .kind = EVENT_CANCEL });
-		due = now;
+	first = node->n_patient > node->worker->policy.max_patient ? first_to_go(node, now) : NULL;
+	if (first) {
+		task_tell(node, first, (struct task_event){ .kind = EVENT_CANCEL });
+		sooner(due_us, now);
 	}
-	*due_us = due;
 	return true;
 }
 
@@ -179,22 +154,15 @@ static bool has_blocks(const struct node *node, const struct task *t)
 
 bool node_is_trying(const struct node *node)
 {
-	struct task *t;
-
-	LIST_FOREACH(t, &node->running, running)
-	{
+	FOR_EACH_RUNNING (t, node)
 		if (t->call.holds_slot && (t->step != TASK_FETCHING || !has_blocks(node, t)))
 			return true;
-	}
 	return false;
 }
 
 void node_break_off(struct node *node, bool all)
 {
-	struct task *t;
-
-	LIST_FOREACH(t, &node->running, running)
-	{
+	FOR_EACH_RUNNING (t, node) {
 		if (t->step != TASK_FETCHING && t->step != TASK_COUNTING)
 			continue;
 		if (!all && (t->copy.attempts == 0 ? has_blocks(node, t) : partial_is_growing(t)))
@@ -209,10 +177,8 @@ void node_break_off(struct node *node, bool all)
 void node_show_fetches(struct node *node)
 {
 	struct worker *w = node->worker;
-	struct task *t;
 
-	LIST_FOREACH(t, &node->running, running)
-	{
+	FOR_EACH_RUNNING (t, node) {
 		if (t->step != TASK_FETCHING)
 			continue;
 		if (!t->attempt.told_pinning && report_delay(node, t) != LATE_TELL_US)

@@ -367,12 +367,6 @@ static void show(struct worker *w)
 	pthread_mutex_unlock(&w->lock);
 }
 
-static void sooner(int64_t *due_us, int64_t at)
-{
-	if (at < *due_us)
-		*due_us = at;
-}
-
 /* What goes wrong keeps nothing else from its turn; the first such is what the step tells. */
 static void expect(bool done, bool *ok, struct err *err, const struct err *why)
 {
@@ -407,7 +401,7 @@ static bool compare(struct node *node, int64_t now, bool *more, struct err *err)
  * node collects and ends what runs. */
 static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 {
-	int64_t now = node_mono_us(node), watch_at = INT64_MAX, gc_at = INT64_MAX;
+	int64_t now = node_mono_us(node), gc_at = INT64_MAX;
 	bool more_msgs = false, more_sync = false, more_compare = false, ok = true;
 	struct err why;
 
@@ -428,7 +422,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(compare(node, now, &more_compare, &why), &ok, err, &why);
 	expect(protect_step(node, due_us, &why), &ok, err, &why);
 	expect(gc_step(node, &gc_at, &why), &ok, err, &why);
-	expect(node_watch(node, &watch_at, &why), &ok, err, &why);
+	expect(node_watch(node, due_us, &why), &ok, err, &why);
 	expect(confirm_step(node, due_us, &why), &ok, err, &why);
 	expect(direct_pins_step(node, &why), &ok, err, &why);
 	expect(node_carry(node, &why), &ok, err, &why);
@@ -444,7 +438,6 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 		sooner(due_us, node->heartbeat_at);
 	if (node->peer_no > 0)
 		sooner(due_us, node->report_at);
-	sooner(due_us, watch_at);
 	sooner(due_us, gc_at);
 	sooner(due_us, node_begin_due(node));
 	return ok;
