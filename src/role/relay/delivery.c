@@ -82,8 +82,8 @@ bool delivery_end(struct delivery *d, struct intake *in, bool is_whole, struct e
 	bool ok = intake_finish(in, is_whole, d->result.pause_us, err) &&
 		  in->failure.code == ERR_NONE;
 
-	d->result.has_progress = in->new_bytes > 0 &&
-				 d->uses_gateways; /* the other sources begin at the root again */
+	/* The other sources begin at the root again. */
+	d->result.has_progress = in->new_bytes > 0 && d->uses_gateways;
 	if (ok && is_whole) {
 		ok = !in->has_old_worker || old_worker_pin(in, err);
 		d->result.outcome = ok ? DELIVERY_DONE : DELIVERY_LATER;

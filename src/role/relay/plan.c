@@ -117,8 +117,7 @@ struct relay_retry relay_retry_after(struct relay_retry before, struct delivery_
 		next.yields += !result.has_progress;
 	} else if (result.outcome == DELIVERY_PAUSED) {
 		next.delay_us = result.pause_us;
-	} else if (result.outcome ==
-		   DELIVERY_INTERRUPTED) { /* before its worker takes it for a stall */
+	} else if (result.outcome == DELIVERY_INTERRUPTED) { /* sooner than a stall */
 		next = (struct relay_retry){ .attempts = 1, .delay_us = US_PER_S };
 	} else {
 		next.delay_us = backoff_delay(delays, next.attempts++);

@@ -130,8 +130,7 @@ static bool changes_own_pin(const struct kubo_op *op)
 static bool start(struct node *node, struct task *t, struct kubo_op op, struct err *err)
 {
 	void *lock = changes_own_pin(&op) ? pin_lock_take(node, &t->cid) : NULL;
-	const struct task_event later = { .kind = EVENT_RETRY_AT,
-					  .at_us = node_mono_us(node) + US_PER_S };
+	const struct task_event later = EVENT(RETRY_AT, .at_us = node_mono_us(node) + US_PER_S);
 	const struct cid_string own = cid_string(&t->cid);
 
 	if (!lock && changes_own_pin(&op)) {
@@ -256,14 +255,9 @@ bool task_defer(struct node *node, struct task *t, struct err *err)
 		return false;
 	if (row_at_fault(err)) {
 		log_err(LOG_ERROR, &why, "skipping an unreadable CID");
-		return run(node, t, (struct task_event){ .kind = EVENT_FAILED, .text = why.text },
-			   err);
+		return run(node, t, EVENT(FAILED, .text = why.text), err);
 	}
-	(void)run(node, t,
-		  (struct task_event){ .kind = EVENT_RETRY_AT,
-				       .at_us = node_mono_us(node) +
-						node->worker->policy.retry.min_us },
-		  err);
+	(void)run(node, t, EVENT(RETRY_AT, .at_us = node_soon_us(node)), err);
 	return false;
 }
 

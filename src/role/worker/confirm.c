@@ -78,7 +78,7 @@ bool confirm_begin(struct node *node, struct task *task, const struct witness *w
 	LIST_INSERT_HEAD(&node->confirming, c, link);
 	node->n_confirming++;
 	task->confirmation = c;
-	task_tell(node, task, (struct task_event){ .kind = EVENT_CONFIRMING });
+	task_tell(node, task, EVENT(CONFIRMING));
 	return true;
 }
 
@@ -151,11 +151,9 @@ static void park(struct node *node, struct confirmation *c)
 	c->parked = true;
 	task->confirmation = NULL;
 	if (is_answered(c))
-		task_tell(node, task, (struct task_event){ .kind = EVENT_REQUEUE });
+		task_tell(node, task, EVENT(REQUEUE));
 	else
-		task_tell(node, task,
-			  (struct task_event){ .kind = EVENT_RETRY_AT,
-					       .at_us = node_mono_us(node) + ASK_AGAIN_US });
+		task_tell(node, task, EVENT(RETRY_AT, .at_us = node_mono_us(node) + ASK_AGAIN_US));
 	task->confirmation = c;
 }
 
@@ -178,7 +176,7 @@ static void take_reply(struct node *node, const struct bus_msg *msg)
 	struct confirmation *c = task ? task->confirmation : NULL;
 
 	if (task && msg->confirm.token == CONFIRM_UNASKED && msg->confirm.check == CONFIRM_PIN)
-		task_tell(node, task, (struct task_event){ .kind = EVENT_IMPORTED });
+		task_tell(node, task, EVENT(IMPORTED));
 	if (sources_take_reply(node, msg) || !c || c->token != msg->confirm.token)
 		return;
 	if (msg->confirm.kind == CONFIRM_PRESENT)
@@ -196,10 +194,10 @@ static bool resume(struct node *node, struct confirmation *c, struct err *err)
 
 	stop_waiting(c);
 	if (node->state != NODE_UP || node->troubled || node->gc.phase == GC_RUNNING) {
-		task_tell(node, task, (struct task_event){ .kind = EVENT_REQUEUE });
+		task_tell(node, task, EVENT(REQUEUE));
 		return true;
 	}
-	return task_send(node, task, (struct task_event){ .kind = EVENT_TURN }, err);
+	return task_send(node, task, EVENT(TURN), err);
 }
 
 bool confirm_doubt_sources(struct node *node, const struct task *task, struct err *err)
@@ -279,8 +277,7 @@ static bool queue_read(struct node *node, const struct cid *cid, struct queued_r
 	*read = read_queue_find(&node->scrub.queue, cid);
 	if (*read)
 		return true;
-	if (!cluster_assignment(w->options.cluster, cid_slice(cid), node->peer_no, w->mem, &own,
-				&found, err))
+	if (!node_assignment(node, cid_slice(cid), w->mem, &own, &found, err))
 		return false;
 	if (found && own.copy.desired)
 		*read = read_queue_add(&node->scrub.queue, cid, &own.copy, own.owner,

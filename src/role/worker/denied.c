@@ -51,7 +51,7 @@ bool node_judge(struct node *node, struct task *t, struct err *err)
 		return false;
 	if ((why != NULL) == (was && !t->op))
 		return true;
-	task_tell(node, t, (struct task_event){ .kind = EVENT_JUDGE });
+	task_tell(node, t, EVENT(JUDGE));
 	return true;
 }
 

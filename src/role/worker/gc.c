@@ -102,7 +102,7 @@ static bool postpone(struct node *node, struct err *err)
 	node->gc.is_postponed = true;
 	protect_reset(node);
 	FOR_EACH_RUNNING (t, node)
-		if (!task_send(node, t, (struct task_event){ .kind = EVENT_UNPROTECTED }, err))
+		if (!task_send(node, t, EVENT(UNPROTECTED), err))
 			return false;
 	return true;
 }

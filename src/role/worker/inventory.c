@@ -314,8 +314,7 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 	if (uploaded_has(node, cid))
 		return true;
 	arena_reset(mem);
-	if (!cluster_assignment(node->worker->options.cluster, cid_slice(cid), node->peer_no, mem,
-				&msg, &found, err))
+	if (!node_assignment(node, cid_slice(cid), mem, &msg, &found, err))
 		return false;
 	if (task && found && msg.copy.gen >= task->copy.gen)
 		return true;
@@ -522,15 +521,13 @@ static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode,
 	if (journal_find(&node->journal, cid))
 		return true;
 	mem = arena_new(); /* rare; the page that the CID lies in is read on */
-	if (!cluster_assignment(node->worker->options.cluster, cid, node->peer_no, mem, &msg,
-				&found, err))
+	if (!node_assignment(node, cid, mem, &msg, &found, err))
 		return false;
 	if (!found || !msg.copy.desired || copy_state(&msg.copy) != COPY_PINNED ||
 	    msg.copy.mode < mode)
 		return true;
 	task_tell(node, node_assign(node, &msg),
-		  (struct task_event){ .kind = EVENT_NOT_LISTED,
-				       .yes = msg.copy.observed_at <= listed_at });
+		  EVENT(NOT_LISTED, .yes = msg.copy.observed_at <= listed_at));
 	return true;
 }
 
@@ -570,8 +567,7 @@ static bool catch_up(struct node *node, const struct peer_pin *row, struct err *
 
 	if (row->state != COPY_PINNED || !task || task->copy.state != COPY_ERROR)
 		return true;
-	if (!cluster_assignment(node->worker->options.cluster, row->cid, node->peer_no,
-				node->inventory->mem, &msg, &found, err))
+	if (!node_assignment(node, row->cid, node->inventory->mem, &msg, &found, err))
 		return false;
 	if (found && msg.copy.gen == task->copy.gen)
 		node_assign(node, &msg);
@@ -589,8 +585,7 @@ static bool report_stray_gone(struct node *node, const struct peer_pin *row, str
 		return true;
 	if (is_listed(node->inventory, row->cid) || journal_find(&node->journal, row->cid))
 		return true;
-	if (!cluster_assignment(node->worker->options.cluster, row->cid, node->peer_no,
-				node->inventory->mem, &msg, &found, err))
+	if (!node_assignment(node, row->cid, node->inventory->mem, &msg, &found, err))
 		return false;
 	if (!found || !copy_is_kept_unordered(&msg.copy))
 		return true;

@@ -124,7 +124,7 @@ void limits_measured(struct node *node)
 		limits->full_at = 0;
 	FOR_EACH_RUNNING (t, node)
 		if (is_online_fetch(t))
-			task_tell(node, t, (struct task_event){ .kind = EVENT_MEASURED });
+			task_tell(node, t, EVENT(MEASURED));
 }
 
 /* ---- the quota ---- */
@@ -162,8 +162,7 @@ static bool quota_stops(struct node *node, struct task *t)
 		return false;
 	if (!limits_ask(node, &t->cid, walked, &allowance))
 		return false;
-	task_tell(node, t,
-		  (struct task_event){ .kind = EVENT_ALLOWANCE, .bytes = allowance.bytes });
+	task_tell(node, t, EVENT(ALLOWANCE, .bytes = allowance.bytes));
 	return walked > allowance.bytes;
 }
 
@@ -280,8 +279,7 @@ static void stop_fetches(struct node *node)
 			continue; /* it adds nothing */
 		if ((room_stops(room, &fetch) && has_reported_excess(node, t)) ||
 		    quota_stops(node, t))
-			task_tell(node, t,
-				  (struct task_event){ .kind = EVENT_CANCEL, .is_stopped = true });
+			task_tell(node, t, EVENT(CANCEL, .is_stopped = true));
 	}
 }
 
@@ -326,7 +324,7 @@ static void check_limited(struct resume_check *check, struct task *t)
 		return;
 	check->n_resumed++;
 	check->room.reserved += room_lacked(&fetch);
-	task_tell(check->node, t, (struct task_event){ .kind = EVENT_RESUME });
+	task_tell(check->node, t, EVENT(RESUME));
 }
 
 static void resume_fetches(struct node *node)

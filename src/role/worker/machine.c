@@ -804,8 +804,7 @@ static void after_fetch(struct task *t, struct move *m)
 		begin(t, m);
 		return;
 	}
-	if (lacks_block &&
-	    !partial_wants_dag(t)) /* an anchor does not prove that the root block is still there */
+	if (lacks_block && !partial_wants_dag(t)) /* also under an anchor */
 		t->pin.holds_root = false;
 	t->attempt.fetched = has_outcome(m, KUBO_OK);
 	t->attempt.walked = t->attempt.fetched && m->done->progress.nodes > 0;
@@ -887,9 +886,8 @@ static void after_probe_to_remove(struct task *t, struct move *m)
 			enter(t, m, TASK_IDENTIFYING, TASK_ASK);
 		return;
 	}
-	if (is_absent &&
-	    t->pin.probed ==
-		    KUBO_RECURSIVE) { /* pin/rm would take a direct pin too: whose is it? */
+	/* pin/rm would take a direct pin too, which may be the user's own. */
+	if (is_absent && t->pin.probed == KUBO_RECURSIVE) {
 		probe(t, m, KUBO_DIRECT);
 		return;
 	}
@@ -1126,8 +1124,7 @@ static void after_probe_to_pin(struct task *t, struct move *m)
 	else if (!t->pin.is_there && !has_outcome(m, KUBO_NOT_PINNED))
 		fail_call(t, m);
 	else if (t->pin.probed == KUBO_RECURSIVE && !m->event->lacks_direct_pin)
-		probe(t, m,
-		      KUBO_DIRECT); /* a recursive pin replaces a direct one, which may be the user's own */
+		probe(t, m, KUBO_DIRECT); /* our pin would replace the user's own */
 	else
 		after_missing(t, m);
 }

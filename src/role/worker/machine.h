@@ -85,6 +85,9 @@ struct task_event {
 	uint64_t known_size;   /* from a recent upload; 0: none */
 };
 
+/* For example EVENT(CANCEL, .restarts = true). */
+#define EVENT(...) ((struct task_event){ .kind = EVENT_##__VA_ARGS__ })
+
 enum task_verb {
 	TASK_STAY,   /* in its step */
 	TASK_CALL,   /* Kubo, with `op` */

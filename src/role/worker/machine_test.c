@@ -67,8 +67,7 @@ static void an_assignment_is_copied_and_a_newer_report_of_ones_own_stays(void **
 	struct task *t = b->task;
 
 	memset(text, 'a', sizeof(text));
-	assert_int_equal(send(b, (struct task_event){ .kind = EVENT_ASSIGNED, .msg = &msg }).verb,
-			 TASK_WAIT);
+	assert_int_equal(send(b, EVENT(ASSIGNED, .msg = &msg)).verb, TASK_WAIT);
 	owner[0] = 'x';
 	assert_true(slice_eq_str(t->order.owner, "ada") &&
 		    slice_eq(t->order.origins.at[0], origin));
@@ -80,7 +79,7 @@ static void an_assignment_is_copied_and_a_newer_report_of_ones_own_stays(void **
 	msg.copy.gen = 30;
 	msg.copy.peer_no = 7;
 	msg.copy.desired = false;
-	send(b, (struct task_event){ .kind = EVENT_ASSIGNED, .msg = &msg });
+	send(b, EVENT(ASSIGNED, .msg = &msg));
 	assert_true(t->copy.gen == 30 && !t->copy.desired);
 	assert_true(t->copy.stamp == 20 && t->copy.attempts == 5);
 }

@@ -125,9 +125,7 @@ bool measure_add_stored(struct node *node, struct slice cid, struct arena *mem, 
 		node->measure_overflowed = true;
 		return true;
 	}
-	if (!cid_decode(cid, &decoded, err) ||
-	    !cluster_assignment(node->worker->options.cluster, cid, node->peer_no, mem, &msg,
-				&found, err))
+	if (!cid_decode(cid, &decoded, err) || !node_assignment(node, cid, mem, &msg, &found, err))
 		return false;
 	if (found && msg.copy.desired && copy_settled(&msg.copy))
 		measure_add(node, &decoded, &msg.copy);

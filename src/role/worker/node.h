@@ -241,7 +241,7 @@ struct worker {
 	struct resolver *resolver;
 	struct jobs *jobs;
 	int64_t refresh_paused_until; /* mono; see sync_read_requests() */
-	struct owner_bounds *bounds;
+	struct fetch_bounds bounds;
 	struct past_removals removed;
 	uint64_t deny_changes;  /* of the deny list, as last seen; 0: it is empty;
 				      UINT64_MAX: not seen yet */
@@ -323,6 +323,12 @@ static inline int64_t node_mono_us(const struct node *node)
 	return clock_mono_us(node->worker->options.clock);
 }
 
+/* After the shortest pause between two tries (mono). */
+static inline int64_t node_soon_us(const struct node *node)
+{
+	return node_mono_us(node) + node->worker->policy.retry.min_us;
+}
+
 static inline void sooner(int64_t *due_us, int64_t at)
 {
 	if (at < *due_us)
@@ -398,6 +404,14 @@ bool node_is_held_up(const struct node *node);
 int64_t node_begin_due(const struct node *node);
 /* Gives turns while there is room. */
 bool node_carry(struct node *node, struct err *err) MUST_CHECK;
+
+/* Reads the node's stored copy of a CID. */
+static inline bool node_assignment(const struct node *node, struct slice cid, struct arena *mem,
+				   struct bus_msg *out, bool *found, struct err *err)
+{
+	return cluster_assignment(node->worker->options.cluster, cid, node->peer_no, mem, out,
+				  found, err);
+}
 
 /* The task of a CID, from the store if it has none; NULL if its copy is settled. */
 bool node_load_task(struct node *node, const struct cid *cid, struct task **out,

@@ -8,19 +8,25 @@
 #pragma once
 
 #include "base/clock.h"
+#include "model/pin.h"
 #include "role/coordinator/cluster.h"
 
 #define OWNER_BOUND_US (10 * US_PER_S) /* a row is read no sooner again */
 
-struct owner_bounds;
+struct known_bound {
+	uint8_t owner[OWNER_MAX];
+	size_t len;      /* 0: the slot is free */
+	unsigned own;    /* from the owner's row; 0: none */
+	int64_t read_at; /* mono */
+};
 
-/* Borrows both; `most`: the bound of every owner, whose row may say less; 0 = none. */
-struct owner_bounds *owner_bounds_new(struct cluster *cluster, struct clock *clock, unsigned most);
-void owner_bounds_free(struct owner_bounds *bounds); /* NULL is fine */
-DEFINE_CLEANUP(struct owner_bounds, owner_bounds_free)
-
-/* A step of the worker begins: a store that did not answer in the last one may be asked again. */
-void owner_bounds_step(struct owner_bounds *bounds);
+struct fetch_bounds {
+	struct cluster *cluster;
+	struct clock *clock;
+	unsigned most; /* the bound of every owner, whose row may say less; 0: none */
+	bool silent;   /* the store did not answer in this step of the worker */
+	struct known_bound known[256]; /* by hash; two owners of one slot read more often */
+};
 
 /* A bound of turn_init(); `bounds` is the struct. */
 unsigned owner_bound(void *bounds, struct slice owner);

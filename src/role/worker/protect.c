@@ -263,9 +263,7 @@ static void after_adding(struct node *node, struct unfinished *entry, const stru
 		note_error(&node->protection, done);
 	}
 	if (t)
-		task_tell(node, t,
-			  (struct task_event){ .kind = EVENT_PROTECTED,
-					       .yes = entry->fate != UNFINISHED_REFUSED });
+		task_tell(node, t, EVENT(PROTECTED, .yes = entry->fate != UNFINISHED_REFUSED));
 }
 
 static void after_search(struct protection *p, bool found)
@@ -406,9 +404,7 @@ static bool report_collected(struct node *node, const struct unfinished *entry, 
 			 node->peer_no,
 			 size_text((double)t->partial.facts.bytes, node->worker->mem),
 			 cid_string(&entry->cid).text);
-	return task_send(node, t,
-			 (struct task_event){ .kind = EVENT_DELETED,
-					      .yes = entry->fate == UNFINISHED_UNDECODABLE },
+	return task_send(node, t, EVENT(DELETED, .yes = entry->fate == UNFINISHED_UNDECODABLE),
 			 err);
 }
 

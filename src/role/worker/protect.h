@@ -23,13 +23,11 @@ struct protection {
 	/* of one collection */
 	struct unfinished *list; /* heap */
 	size_t n, cap;
-	size_t next;    /* the entries before it agree with their fates */
-	bool is_listed; /* the list is complete */
-	struct cid
-		sought; /* an undecodable block whose entries are being looked for; may be empty */
+	size_t next;       /* the entries before it agree with their fates */
+	bool is_listed;    /* the list is complete */
+	struct cid sought; /* an undecodable block whose entries are looked for, or empty */
 	bool is_sought_found;
-	struct cid
-		suspect; /* the block that has failed the last run, until it is read; may be empty */
+	struct cid suspect; /* has failed the last run and is not read yet, or empty */
 	bool is_suspect_corrupt;
 	unsigned n_dropped;
 	struct cid after;               /* the position in the node's open copies */

@@ -68,8 +68,7 @@ struct task *node_assign_since(struct node *node, const struct bus_msg *msg, int
 		return NULL;
 	}
 	t = t ? t : journal_add(&node->journal, &cid);
-	task_tell(node, t,
-		  (struct task_event){ .kind = EVENT_ASSIGNED, .msg = msg, .at_us = since_us });
+	task_tell(node, t, EVENT(ASSIGNED, .msg = msg, .at_us = since_us));
 	if (is_new)
 		after_new_order(node, t, msg);
 	return t;
@@ -84,7 +83,7 @@ void node_revive(struct node *node)
 {
 	FOR_EACH_TASK (t, &node->journal)
 		if (!t->op && t->turn.place != TURN_FRESH)
-			task_tell(node, t, (struct task_event){ .kind = EVENT_REQUEUE });
+			task_tell(node, t, EVENT(REQUEUE));
 	unpin_retry_stuck(node);
 }
 
@@ -272,7 +271,7 @@ static bool begin(struct node *node, struct turn_entry *e, struct err *err)
 	struct task *t = CONTAINER_OF(e, struct task, turn);
 
 	owe(node, node->owed + owed_by(t));
-	return task_send(node, t, (struct task_event){ .kind = EVENT_TURN }, err);
+	return task_send(node, t, EVENT(TURN), err);
 }
 
 bool node_carry(struct node *node, struct err *err)

@@ -30,13 +30,10 @@ struct cid_string scrub_target(const struct cid *cid, enum pin_mode mode)
 static bool read_copy(struct node *node, const struct cid *cid, struct bus_msg *out, bool *found,
 		      struct err *err)
 {
-	struct worker *w = node->worker;
-
 	*found = false;
 	if (journal_find(&node->journal, cid_slice(cid)))
 		return true;
-	if (!cluster_assignment(w->options.cluster, cid_slice(cid), node->peer_no, w->mem, out,
-				found, err)) {
+	if (!node_assignment(node, cid_slice(cid), node->worker->mem, out, found, err)) {
 		*found = false;
 		return row_at_fault(err);
 	}
@@ -183,8 +180,7 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 		return true;
 	if (done->outcome == KUBO_OK && quiet) {
 		/* A settled direct copy may be pinned recursively after a restore. */
-		task_tell(node, node_assign(node, &msg),
-			  (struct task_event){ .kind = EVENT_DOUBT_MODE });
+		task_tell(node, node_assign(node, &msg), EVENT(DOUBT_MODE));
 		return true;
 	}
 	if (done->outcome == KUBO_OK)
@@ -193,9 +189,7 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 		counts->damaged++;
 		/* A survivor stops counting, and is repaired if it is desired again. */
 		return msg.copy.desired ? task_send(node, node_assign(node, &msg),
-						    (struct task_event){ .kind = EVENT_DAMAGED,
-									 .text = damage },
-						    err)
+						    EVENT(DAMAGED, .text = damage), err)
 					: report(node, &msg, CHECK_DAMAGED, damage, err);
 	}
 	counts->skipped++;
@@ -430,7 +424,7 @@ static bool step_orders(struct node *node, int64_t *due_us, struct err *err)
 			continue;
 		task = journal_find(&node->journal, cid_slice(&order.cid));
 		if (task)
-			task_tell(node, task, (struct task_event){ .kind = EVENT_HURRY });
+			task_tell(node, task, EVENT(HURRY));
 		else if (!start(node, &node->scrub.readers[i], &order, err))
 			return false;
 	}
@@ -484,7 +478,7 @@ static bool note_break(struct node *node, struct scrub_reader *reader, uint64_t 
 	reader->broke_at = bytes;
 	if (++reader->troubles == TROUBLES_MAX)
 		return false;
-	reader->again_at = node_mono_us(node) + node->worker->policy.retry.min_us;
+	reader->again_at = node_soon_us(node);
 	return true;
 }
 
@@ -552,7 +546,7 @@ static bool end_in_round(struct node *node, struct scrub_reader *reader,
 	struct scrub *s = &node->scrub;
 
 	/* The same copy is read again after an outage of the store. */
-	s->next_at = node_mono_us(node) + node->worker->policy.retry.min_us;
+	s->next_at = node_soon_us(node);
 	if (!conclude(node, reader, done, err))
 		return false;
 	pass_copy(node, reader->started_at, done->check.bytes);

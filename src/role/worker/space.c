@@ -79,7 +79,7 @@ void space_resume(struct node *node)
 {
 	FOR_EACH_TASK (t, &node->journal)
 		if (t->copy.failure == FAILURE_NO_SPACE && t->turn.place == TURN_RETRY)
-			task_tell(node, t, (struct task_event){ .kind = EVENT_RESUME });
+			task_tell(node, t, EVENT(RESUME));
 	repair_reconsider(node);
 }
 

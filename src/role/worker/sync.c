@@ -52,16 +52,13 @@ static bool read_page(struct node *node, bool brief, struct bus_msg **msgs, size
 
 static bool take_unknown(struct node *node, const struct bus_msg *listed, size_t n, struct err *err)
 {
-	const struct worker *w = node->worker;
-
 	for (size_t i = 0; i < n; i++) {
 		struct bus_msg msg;
 		bool found;
 
 		if (!is_missing(node, &listed[i]))
 			continue;
-		if (!cluster_assignment(w->options.cluster, listed[i].cid, node->peer_no, w->mem,
-					&msg, &found, err))
+		if (!node_assignment(node, listed[i].cid, node->worker->mem, &msg, &found, err))
 			return false;
 		if (found)
 			take(node, &msg);
@@ -151,8 +148,7 @@ bool sync_read_requests(struct node *node, const struct task *task, struct bus_m
 
 	if (node_mono_us(node) < w->refresh_paused_until)
 		return false;
-	if (!cluster_assignment(w->options.cluster, cid_slice(&task->cid), node->peer_no, w->mem,
-				out, &found, &err)) {
+	if (!node_assignment(node, cid_slice(&task->cid), w->mem, out, &found, &err)) {
 		if (!row_at_fault(&err))
 			w->refresh_paused_until = node_mono_us(node) + REFRESH_PAUSE_US;
 		log_err(LOG_WARN, &err, "cannot re-read the requests of a fetch before its retry");
@@ -170,8 +166,7 @@ bool node_load_task(struct node *node, const struct cid *cid, struct task **out,
 	*out = journal_find(&node->journal, cid_slice(cid));
 	if (*out)
 		return true;
-	if (!cluster_assignment(node->worker->options.cluster, cid_slice(cid), node->peer_no,
-				node->worker->mem, &msg, &found, err))
+	if (!node_assignment(node, cid_slice(cid), node->worker->mem, &msg, &found, err))
 		return false;
 	if (found && !copy_settled(&msg.copy))
 		*out = node_assign(node, &msg);

@@ -105,11 +105,9 @@ struct task_pin {
 
 struct task_partial { /* what all its fetches have found: see partial.h */
 	struct copy_partial facts;
-	uint64_t
-		shared_bytes; /* of those on the node, at least so many were there before the fetches */
-	uint64_t
-		block_bytes; /* the mean size of a block, where Kubo reports no bytes; 0: not known */
-	uint64_t left_bytes; /* that were counted as its owner's leftovers */
+	uint64_t shared_bytes; /* at least so many were on the node before the fetches */
+	uint64_t block_bytes;  /* the mean, where Kubo reports no bytes; 0: not known */
+	uint64_t left_bytes;   /* that were counted as its owner's leftovers */
 	struct kubo_progress furthest;
 	bool needs_count;     /* the last fetch may have stored much more than it has reported */
 	bool mfs_refused;     /* the node's MFS does not take its root */
@@ -134,8 +132,7 @@ struct task_fetch { /* its running or last pin/add, until the next is admitted: 
 struct task {
 	struct cid cid;
 	TASK_STATE enum task_step step;
-	TASK_STATE struct copy
-		copy; /* the assignment, and the observed half as last reported; its error: heap */
+	TASK_STATE struct copy copy; /* as assigned and last reported; its error: heap */
 	TASK_STATE struct task_call call;
 	TASK_STATE struct task_attempt attempt;
 	TASK_STATE struct task_order order;

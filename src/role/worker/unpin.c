@@ -32,9 +32,7 @@ void unpin_retry_stuck(struct node *node)
 		if (!t->unpin_fails || t->turn.place != TURN_RETRY)
 			continue;
 		if (t->copy.failure != FAILURE_UNREACHABLE && t->copy.attempts >= JOB_FAILURES_MIN)
-			task_tell(node, t,
-				  (struct task_event){ .kind = EVENT_RETRY_AT,
-						       .at_us = node_mono_us(node) });
+			task_tell(node, t, EVENT(RETRY_AT, .at_us = node_mono_us(node)));
 	}
 }
 
@@ -140,11 +138,7 @@ bool node_look_last(struct node *node, struct err *err)
 		struct task *t = leaving(node, &cids[i]);
 
 		if (t)
-			task_tell(node, t,
-				  (struct task_event){ .kind = EVENT_RETRY_AT,
-						       .at_us =
-							       node_mono_us(node) +
-							       node->worker->policy.retry.min_us });
+			task_tell(node, t, EVENT(RETRY_AT, .at_us = node_soon_us(node)));
 	}
 	return ok;
 }

@@ -143,11 +143,9 @@ static void take_due(struct node *node, struct uploaded_list *due, int64_t *due_
 		next = LIST_NEXT(u, link);
 		if (task && u->wants_lock && task->step == TASK_FETCHING &&
 		    !task->call.is_cancelled)
-			task_tell(node, task,
-				  (struct task_event){ .kind = EVENT_CANCEL, .restarts = true });
+			task_tell(node, task, EVENT(CANCEL, .restarts = true));
 		if (task && u->has_news) {
-			task_tell(node, task,
-				  (struct task_event){ .kind = EVENT_IMPORTED, .yes = true });
+			task_tell(node, task, EVENT(IMPORTED, .yes = true));
 			*due_us = now;
 		}
 		u->pinned &= !task;
@@ -189,8 +187,7 @@ static bool report_if_unknown(struct node *node, struct uploaded *u, bool *known
 	struct bus_msg msg = { 0 };
 	bool found;
 
-	if (!cluster_assignment(node->worker->options.cluster, cid_slice(&u->cid), node->peer_no,
-				mem, &msg, &found, err))
+	if (!node_assignment(node, cid_slice(&u->cid), mem, &msg, &found, err))
 		return false;
 	*known = found && store_knows(node, u, &msg.copy);
 	if (*known)

@@ -30,7 +30,7 @@ static void lend_slots(struct node *node)
 	struct task *t;
 
 	while (node_is_held_up(node) && (t = next_to_lend(node)))
-		task_tell(node, t, (struct task_event){ .kind = EVENT_LEND });
+		task_tell(node, t, EVENT(LEND));
 }
 
 /* On a cluster, a report for a copy that has waited costs about as much as a new pin.  So most first fetches
@@ -52,7 +52,7 @@ static bool weigh(struct node *node, struct task *t, struct err *err)
 	event.yes = kubo_progress(node->worker->options.kubo, t->op, &event.progress);
 	task_tell(node, t, event);
 	if (!had_stood_still && t->partial.has_stood_still && sync_has_source(node, t))
-		task_tell(node, t, (struct task_event){ .kind = EVENT_CANCEL, .restarts = true });
+		task_tell(node, t, EVENT(CANCEL, .restarts = true));
 	return !grew || t->call.grows || empty_block_offer(node, t, err);
 }
 
@@ -62,7 +62,7 @@ static bool report_start(struct node *node, struct task *t, int64_t delay_us, in
 {
 	if (t->attempt.told_pinning || !node_is_due(node, t->call.started_at + delay_us, due_us))
 		return true;
-	return task_send(node, t, (struct task_event){ .kind = EVENT_LASTS }, err);
+	return task_send(node, t, EVENT(LASTS), err);
 }
 
 /* Its owner can read an upload from the first report on, so a long read-back does not hold that up. */
@@ -138,7 +138,7 @@ bool node_watch(struct node *node, int64_t *due_us, struct err *err)
 	lend_slots(node);
 	first = node->n_patient > node->worker->policy.max_patient ? first_to_go(node, now) : NULL;
 	if (first) {
-		task_tell(node, first, (struct task_event){ .kind = EVENT_CANCEL });
+		task_tell(node, first, EVENT(CANCEL));
 		sooner(due_us, now);
 	}
 	return true;
@@ -167,10 +167,7 @@ void node_break_off(struct node *node, bool all)
 			continue;
 		if (!all && (t->copy.attempts == 0 ? has_blocks(node, t) : partial_is_growing(t)))
 			continue;
-		task_tell(node, t,
-			  (struct task_event){ .kind = EVENT_CANCEL,
-					       .restarts = true,
-					       .is_stopped = node->disk_full });
+		task_tell(node, t, EVENT(CANCEL, .restarts = true, .is_stopped = node->disk_full));
 	}
 }
 

@@ -23,8 +23,7 @@ static void advanced(void *ctx, struct kubo_progress progress)
 	if (call->orphan || !call->task || call->task->step != TASK_FETCHING)
 		return;
 	limits_advance(call->node, call->task, progress);
-	task_tell(call->node, call->task,
-		  (struct task_event){ .kind = EVENT_PROGRESS, .progress = progress });
+	task_tell(call->node, call->task, EVENT(PROGRESS, .progress = progress));
 	if (call->task->fetch.seen_at - call->task->call.started_at > QUICK_FETCH_US)
 		kubo_wake(call->node->worker->options.kubo);
 }
@@ -84,7 +83,7 @@ static bool add_node(struct worker *w, const struct worker_node_options *options
 	*node = (struct node){ .worker = w, .options = *options, .index = index };
 	LIST_INIT(&node->running);
 	node->journal.salt = rand_u64(w->options.rand);
-	turn_init(&node->turn, owner_bound, w->bounds);
+	turn_init(&node->turn, owner_bound, &w->bounds);
 	turn_init(&node->removals, NULL, NULL);
 	read_queue_init(&node->scrub.queue, node->journal.salt);
 	w->nodes = xrealloc(w->nodes, (w->n_nodes + 1) * sizeof(w->nodes[0]));
@@ -124,8 +123,9 @@ bool worker_new(const struct worker_options *options, struct worker **out, struc
 	w->kept = arena_new();
 	w->resolver = resolver_new();
 	w->jobs = jobs_new(options->clock);
-	w->bounds = owner_bounds_new(options->cluster, options->clock,
-				     options->policy->max_owner_fetches);
+	w->bounds = (struct fetch_bounds){ .cluster = options->cluster,
+					   .clock = options->clock,
+					   .most = options->policy->max_owner_fetches };
 	LIST_INIT(&w->calls);
 	TAILQ_INIT(&w->questions);
 	pthread_mutex_init(&w->lock, NULL);
@@ -204,7 +204,6 @@ void worker_free(struct worker *w)
 	kubo_free(w->options.kubo);
 	resolver_free(w->resolver);
 	jobs_free(w->jobs);
-	owner_bounds_free(w->bounds);
 	while (!LIST_EMPTY(&w->calls)) {
 		struct call *call = LIST_FIRST(&w->calls);
 
@@ -452,7 +451,7 @@ bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err
 	unsigned n = 0;
 
 	arena_reset(w->mem);
-	owner_bounds_step(w->bounds);
+	w->bounds.silent = false;
 	*due_us = clock_mono_us(w->options.clock) + w->policy.heartbeat_us;
 	while (n < RESULTS_MAX && kubo_next(w->options.kubo, until, &done)) {
 		struct err why = { 0 };

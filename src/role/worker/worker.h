@@ -3,14 +3,7 @@
  * peers were assigned, and says what it sees.
  *
  * Each node is one peer.  Of every assignment that is not settled the worker keeps
- * a task in memory (its journal: losing it costs a re-sync, no more):
- *
- *	pin     is it pinned already? (a re-add could lose it; a direct pin is replaced) ->
- *	        connect to origins -> pin/add, which tells the size (else see measure.c) ->
- *	        report
- *	unpin   wait the grace -> is it there, and ours? -> take the last look through the
- *	        cluster role (no answer means no unpin) -> if the CID is still wanted, have
- *	        the other copies confirmed and check again (confirm.c) -> pin/rm -> report
+ * a task in memory (its journal: losing it costs a re-sync, no more).  moves.c has the steps of a task.
  *
  * A pin counts when Kubo named it (design rule R5).  Pins that the worker makes are
  * called "pinfold/<store id>"; a pin found under another name is the user's own: it is

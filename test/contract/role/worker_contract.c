@@ -86,8 +86,8 @@ static void the_bound_of_an_owner_is_read_now_and_then(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
 	const struct owner_row row = { .owner = SLICE_LIT("ada"), .max_fetches = 3 };
-	CLEANUP(owner_bounds_free)
-	struct owner_bounds *b = owner_bounds_new(r->cluster, &r->clock, 5);
+	struct fetch_bounds *b =
+		&(struct fetch_bounds){ .cluster = r->cluster, .clock = &r->clock, .most = 5 };
 	struct err err;
 	unsigned calls;
 	bool done;
@@ -109,8 +109,8 @@ static void a_store_that_does_not_answer_is_asked_for_one_bound_a_step(void **st
 {
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
 	const struct owner_row row = { .owner = SLICE_LIT("ada"), .max_fetches = 3 };
-	CLEANUP(owner_bounds_free)
-	struct owner_bounds *b = owner_bounds_new(r->cluster, &r->clock, 5);
+	struct fetch_bounds *b =
+		&(struct fetch_bounds){ .cluster = r->cluster, .clock = &r->clock, .most = 5 };
 	struct err err;
 	unsigned calls;
 	bool done;
@@ -123,7 +123,7 @@ static void a_store_that_does_not_answer_is_asked_for_one_bound_a_step(void **st
 	assert_int_equal(owner_bound(b, SLICE_LIT("ada")), 3);
 	assert_int_equal(owner_bound(b, SLICE_LIT("bob")), 5);
 	assert_int_equal(r->failing.calls, calls + 1);
-	owner_bounds_step(b);
+	b->silent = false; /* the next step */
 	assert_int_equal(owner_bound(b, SLICE_LIT("bob")), 5);
 	assert_int_equal(r->failing.calls, calls + 2);
 }
