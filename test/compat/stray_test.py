@@ -78,7 +78,9 @@ class Stray(servers.Story):
         stays(lambda: kept in node.pins(), "the old worker of a new server keeps the copy", 15)
         self.replace_worker(servers.PROGRAM)
         self.await_charge(keys, SIZE)
-        self.assertEqual(new.ask("GET", f"/v1/pins/{pins[ada, kept]}/content", key=ada).body, data)
+        content = f"/v1/pins/{pins[ada, kept]}/content"
+        until(lambda: new.ask("GET", content, key=ada).status != 503, "the server hears from the new worker")
+        self.assertEqual(new.ask("GET", content, key=ada).body, data)
         until(self.store_is_sound, "the store is sound")
         new.cli("peer", "resume", node.id)
         until(lambda: new.status(pins[ada, kept], ada) == "pinned", "the copy counts")
