@@ -63,7 +63,8 @@ groups:
       # moment, so only the drift that has persisted for two minutes counts.
       # A server that has gone counts no longer, because the others take over its shards.
       # Neither does one whose count is stale.
-      # Each of the two terms is an upper bound, and the lower one counts. Servers of 0.5.0 give only the second.
+      # Each of the two terms is an upper bound, and the lower one counts. Servers of 0.5.0 give only the second,
+      # which steady removals keep above 0. So their surplus counts only while it does not fall.
       - record: slo:persistent_drift_ratio
         expr: |
           clamp_max(
@@ -72,7 +73,8 @@ groups:
                   < min_over_time(cluster_pin_drifted[2m])
                 or min_over_time(cluster_pin_drifted{job=~"pinfold.*"}[2m]))
                 and cluster_pin_drifted offset 2m and cluster_pin_drifted
-                unless on (job, instance) cluster_pin_count_stale == 1)
+                unless on (job, instance) cluster_pin_count_stale == 1
+                unless (resets(cluster_pin_drifted{reason="surplus"}[5m]) > 0 unless cluster_pin_drifted_recently))
               or 0 * cluster_pin_drifted{job=~"pinfold.*"})
             / clamp_min(sum by (job) (cluster_pin_desired{job=~"pinfold.*"}), 1),
           1)
