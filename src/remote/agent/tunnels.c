@@ -227,9 +227,12 @@ static struct tunnel *start_call(struct tunnels *all, const PbOrder *order)
 					      order->idle_us };
 	const enum node_use use = node_command_serves(order->command) ? NODE_SERVE : NODE_READ;
 	struct tunnel *loan = loan_of(all, order);
-	struct tunnel *t = order->idle_us > 0 ? add_tunnel(all, order, use) : NULL;
 	struct err refused;
+	struct tunnel *t;
 
+	if (order->loan != 0 && !loan) /* its hold has ended, so a collection may have run */
+		return NULL;
+	t = order->idle_us > 0 ? add_tunnel(all, order, use) : NULL;
 	if (!t)
 		return NULL;
 	t->raw = order->raw;

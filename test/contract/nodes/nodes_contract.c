@@ -325,6 +325,7 @@ struct holder { /* a server that gives its orders directly, on a clock of its ow
 	struct clock clock;
 	_Atomic int64_t now_us;
 	struct tunnels *tunnels;
+	atomic_uint refusals;
 };
 
 static int64_t holder_now(struct clock *clock)
@@ -332,8 +333,10 @@ static int64_t holder_now(struct clock *clock)
 	return CONTAINER_OF(clock, struct holder, clock)->now_us;
 }
 
-static void drop_answer(void *ctx UNUSED, PbAnswer *answer UNUSED)
+static void count_refusal(void *holder, PbAnswer *answer)
 {
+	((struct holder *)holder)->refusals +=
+		strstr(answer->error, "cannot make this call") != NULL;
 }
 
 static void order_after(struct holder *h, int64_t us, PbOrder order)
@@ -350,7 +353,7 @@ static void a_hold_ends_with_its_holder_whatever_others_do(void **state)
 	const unsigned collections = f->kubo.collections;
 	PbOrder lend = PINFOLD__V1__ORDER__INIT, renew, call;
 
-	h.tunnels = tunnels_new(f->rig->workers[0].worker, &h.clock, drop_answer, NULL);
+	h.tunnels = tunnels_new(f->rig->workers[0].worker, &h.clock, count_refusal, &h);
 	lend.peer = f->peer;
 	lend.idle_us = 30 * US_PER_S;
 	renew = call = lend;
@@ -372,6 +375,10 @@ static void a_hold_ends_with_its_holder_whatever_others_do(void **state)
 	for (call.handle = 3; call.handle < 5; call.handle++)
 		order_after(&h, 20 * US_PER_S, call);
 	RIG_AWAIT(f->kubo.collections > collections && is_in(f, GC_NONE));
+	assert_int_equal(h.refusals, 0);
+	call.loan = 1; /* its holder is back, too late */
+	order_after(&h, 0, call);
+	assert_int_equal(h.refusals, 1);
 	tunnels_free(h.tunnels);
 }
 
