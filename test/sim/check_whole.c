@@ -9,10 +9,9 @@
 void sim_read(struct sim *sim, unsigned node, const struct kubo_op *op, uint64_t id)
 {
 	for (unsigned c = 0; c < SIM_CIDS; c++) {
-		char root[CID_TEXT_MAX];
+		const struct cid_string root = scrub_target(&sim->cids[c], PIN_DIRECT);
 
-		scrub_target(&sim->cids[c], PIN_DIRECT, root);
-		if (strcmp(op->cid, sim->texts[c]) != 0 && strcmp(op->cid, root) != 0)
+		if (strcmp(op->cid, sim->texts[c]) != 0 && strcmp(op->cid, root.text) != 0)
 			continue;
 		if (fake_kubo_has(sim->kubos, node, sim->texts[c]))
 			sim->read_whole_at[c][node] = sim->now;

@@ -62,22 +62,40 @@ class Limits(WithNode):
         until(has_ended, "the fetch has ended", 30)
         self.assertLess(used(self.node) - before, 12 * MB)
 
+    def test_parts_that_each_end_with_a_pause_count_together(self):
+        p, parts, before = self.serve(planner_keep_free="1MiB"), [dag(3, MB) for _ in range(10)], used(self.node)
+        gaps = [Block(*[Block() for _ in range(20)]) for _ in range(2)]  # they block the walk of the node's own fetch
+        key, root = p.owner_key("acme"), Block(*gaps, *[part[0] for part in parts])
+        p.cli("owner", "set", "acme", "--max-bytes", "1MB")
+        pauses = [(429, {"Retry-After": 1})] * 3
+        replies = [reply for part in parts for reply in [*pauses, car([root], root, *gaps, *part)]]
+        pin = p.pin(root.text, key, origin_urls=[Gateway(lambda *_: replies.pop() if replies else (404, {})).url])
+
+        until(lambda: p.status(pin, key) == "failed" or used(self.node) - before > 12 * MB, "the fetch has ended", 60)
+        self.assertLess(used(self.node) - before, 12 * MB)
+
 
 class Gateways(WithNode):
-    def test_a_pause_counts_as_no_attempt(self):
-        dags, lock = [[Block()] for _ in range(20)], threading.Lock()
-        answer, limit = serving(dags), {"left": 10, "until": 0}
+    def test_a_long_pause_counts_as_no_attempt(self):
+        self.fetch_between_pauses(10, 12)
 
-        def ten_then_a_pause(cid, form):
+    def test_short_pauses_count_as_no_attempt(self):
+        self.fetch_between_pauses(4, 1.5)
+
+    def fetch_between_pauses(self, requests, seconds):
+        dags, lock = [[Block()] for _ in range(20)], threading.Lock()
+        answer, limit = serving(dags), {"left": requests, "until": 0}
+
+        def limited(cid, form):
             with lock:
                 if limit["left"] == 0:
-                    limit.update(left=10, until=time.monotonic() + 12)
+                    limit.update(left=requests, until=time.monotonic() + seconds)
                 if (wait := limit["until"] - time.monotonic()) > 0:
                     return 429, {"Retry-After": int(wait) + 1}
                 limit["left"] -= 1
             return answer(cid, form)
 
-        p, gateway = self.serve(worker_stall_timeout="3s", **QUICK_RETRIES), Gateway(ten_then_a_pause)
+        p, gateway = self.serve(worker_stall_timeout="3s", **QUICK_RETRIES), Gateway(limited)
         pins, attempts = [p.pin(blocks[0].text, origin_urls=[gateway.url]) for blocks in dags], set()
 
         def are_pinned():

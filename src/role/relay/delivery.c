@@ -79,8 +79,7 @@ bool delivery_begin(const struct delivery *d, const struct copy *copy, struct in
 
 bool delivery_end(struct delivery *d, struct intake *in, bool is_whole, struct err *err)
 {
-	bool ok = intake_finish(in, is_whole, d->result.pause_us, err) &&
-		  in->failure.code == ERR_NONE;
+	bool ok = intake_flush(in, is_whole, err) && in->failure.code == ERR_NONE;
 
 	/* The other sources begin at the root again. */
 	d->result.has_progress = in->new_bytes > 0 && d->uses_gateways;

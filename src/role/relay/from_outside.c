@@ -158,7 +158,7 @@ static bool read_gateways(const struct sources *s, struct intake *in,
 
 		if (k >= n && !turns[i].gave_way)
 			continue;
-		if (!intake_flush(in, &(struct err){ 0 }) || in->failure.code != ERR_NONE)
+		if (!intake_flush(in, false, &(struct err){ 0 }) || in->failure.code != ERR_NONE)
 			return false;
 		in->dag_bytes = 0;
 		turns[i] = (struct gateway_turn){ .may_give_way = k < n && n > 1 };
@@ -176,6 +176,7 @@ static bool read_gateways(const struct sources *s, struct intake *in,
 		else if (result->pause_us == 0 || turn->pause_us < result->pause_us)
 			result->pause_us = turn->pause_us;
 	}
+	in->pause_us = result->pause_us;
 	return false;
 }
 

@@ -148,6 +148,8 @@ static bool ask(struct fetch *f, const struct cid *cid, enum format format)
 	for (int64_t made = 1; !f->is_over; made++) {
 		const enum gateway_outcome outcome = ask_once(f, cid, format);
 
+		if (f->turn->pause_us > 0 && f->turn->pause_us <= DELIVERY_SLEEP_MAX_US)
+			f->in->pause_us = f->turn->pause_us;
 		f->is_unusable =
 			!f->is_over && outcome == GATEWAY_UNUSABLE && f->turn->pause_us == 0;
 		f->is_over |=
@@ -199,9 +201,8 @@ static bool find_block(struct fetch *f, const struct cid *cid)
 }
 
 /* After too many misses it only goes through what the node has, so that the whole frontier is known. */
-static void fetch_missing(struct fetch *f)
+static void fetch_missing(struct fetch *f, unsigned misses)
 {
-	unsigned misses = 0;
 	struct cid cid;
 
 	while (!f->is_over && frontier_next(f->frontier, &cid)) {
@@ -240,8 +241,11 @@ bool gateway_fetch(const struct gateway *gateway, struct intake *in, struct gate
 	rand_init_system(&rand);
 	f.frontier = frontier = frontier_new(root, in->mode == PIN_DIRECT, rand_u64(&rand));
 	do
-		fetch_missing(&f);
+		fetch_missing(&f, 0);
 	while (ask_root_again(&f, root));
+	/* Blocks of earlier attempts count towards the quota, however the gateway has ended this one. */
+	if (f.is_over && f.n_received > 0 && in->failure.code == ERR_NONE)
+		fetch_missing(&(struct fetch){ .in = in, .frontier = frontier }, MISSES_MAX);
 	if (!f.is_over && frontier_size(frontier) == 0)
 		return true;
 	*err = f.is_over ? f.why : f.missing_why;

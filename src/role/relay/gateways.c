@@ -6,12 +6,12 @@
 #include "base/map.h"
 #include "base/wakeup.h"
 #include "model/origin_url.h"
+#include "role/worker/worker.h"
 
 #define REDIRECTS_MAX       5
 #define PAUSES_MAX          1000
 #define PAUSE_MAX_US        US_PER_DAY
-#define SLEEP_MAX_US        (10 * US_PER_S) /* for a longer pause, the fetch gives up its thread */
-#define PAUSES_IN_A_ROW_MAX 5               /* further ones are obeyed, but count as failures */
+#define PAUSES_IN_A_ROW_MAX 5 /* further ones are obeyed, but count as failures */
 
 struct pause {
 	int64_t until_us;  /* mono */
@@ -147,8 +147,10 @@ static bool await_pause(struct gateways *all, const char *site, int64_t *pause_u
 		pause = *known;
 	pthread_mutex_unlock(&all->lock);
 	left_us = known ? pause.until_us - clock_mono_us(all->options.clock) : 0;
-	*pause_us = left_us > SLEEP_MAX_US && pause.in_a_row <= PAUSES_IN_A_ROW_MAX ? left_us : 0;
-	if (left_us > SLEEP_MAX_US)
+	*pause_us = left_us > DELIVERY_SLEEP_MAX_US && pause.in_a_row <= PAUSES_IN_A_ROW_MAX
+			    ? left_us
+			    : 0;
+	if (left_us > DELIVERY_SLEEP_MAX_US)
 		return err_set(err, ERR_EXHAUSTED,
 			       "the gateway has asked to wait for %" PRId64 " s",
 			       left_us / US_PER_S + 1);

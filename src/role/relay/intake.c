@@ -38,7 +38,9 @@ static bool send_news(struct intake *in, struct delivery_news news, uint64_t *gr
 	news.cid = in->delivery->cid;
 	news.dag_bytes = in->dag_bytes;
 	news.new_bytes = in->new_bytes - in->reported_bytes;
+	news.pause_us = in->pause_us;
 	in->reported_bytes = in->new_bytes;
+	in->pause_us = 0;
 	if (in->has_old_worker)
 		return news.new_bytes == 0 || tell_worker(in, &news.cid, CONFIRM_PIN, err);
 	if (news.new_bytes == 0 && news.pause_us == 0 && !(news.asks || news.is_whole))
@@ -46,18 +48,11 @@ static bool send_news(struct intake *in, struct delivery_news news, uint64_t *gr
 	return node_link_deliver(in->import.link, &news, granted, err) || stop(in, err);
 }
 
-bool intake_flush(struct intake *in, struct err *err)
+bool intake_flush(struct intake *in, bool is_whole, struct err *err)
 {
-	return intake_finish(in, false, 0, err);
-}
+	const struct delivery_news news = { .is_whole = is_whole && in->failure.code == ERR_NONE };
 
-bool intake_finish(struct intake *in, bool is_whole, int64_t pause_us, struct err *err)
-{
-	return send_news(in,
-			 (struct delivery_news){ .is_whole =
-							 is_whole && in->failure.code == ERR_NONE,
-						 .pause_us = pause_us },
-			 &(uint64_t){ 0 }, err);
+	return send_news(in, news, &(uint64_t){ 0 }, err);
 }
 
 bool intake_ask(struct intake *in, uint64_t next_bytes, struct err *err)
@@ -115,7 +110,7 @@ static bool review(struct intake *in, struct err *err)
 		return true;
 	}
 	/* Kubo stores blocks in large batches, and its worker would take a slow transfer for a stall. */
-	if (!intake_flush(in, err) || !delivery_waits(in->delivery, in->mode, &waits, err))
+	if (!intake_flush(in, false, err) || !delivery_waits(in->delivery, in->mode, &waits, err))
 		return false;
 	if (!waits)
 		return err_set(err, ERR_CANCELED, "the copy no longer waits for blocks");

@@ -21,6 +21,7 @@ struct intake {
 	/* Why no source can go on.  ERR_EXHAUSTED is a limit, and ERR_CANCELED means that no block is needed any more. */
 	struct err failure;
 	bool met_denied_block, has_yielded;
+	int64_t pause_us;      /* that a source has asked for since the last news */
 	int64_t turn_began_at; /* mono; moved on by the time spent on blocks that the node has */
 	int64_t review_at;     /* mono */
 };
@@ -36,10 +37,7 @@ bool intake_find(struct intake *in, const struct cid *cid, struct buf *out, bool
 bool intake_goes_on(struct intake *in, struct err *err) MUST_CHECK;
 
 /* Stores the blocks so far, and tells the worker. */
-bool intake_flush(struct intake *in, struct err *err) MUST_CHECK;
+bool intake_flush(struct intake *in, bool is_whole, struct err *err) MUST_CHECK;
 
 /* The same, and asks for a grant that covers a next block of so many bytes. */
 bool intake_ask(struct intake *in, uint64_t next_bytes, struct err *err) MUST_CHECK;
-
-/* The same for the end of a delivery. */
-bool intake_finish(struct intake *in, bool is_whole, int64_t pause_us, struct err *err) MUST_CHECK;

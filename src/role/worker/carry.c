@@ -282,7 +282,9 @@ void node_tell_all(struct node *node, enum task_event_kind kind)
 
 bool node_done(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
-	struct task_event event = { .kind = EVENT_DONE, .done = done };
+	const int64_t *paused_until = map_get(&node->worker->paused_owners, t->order.owner);
+	struct task_event event =
+		EVENT(DONE, .done = done, .at_us = paused_until ? *paused_until : 0);
 
 	LIST_REMOVE(t, running);
 	node->n_calls--;

@@ -20,6 +20,17 @@ void worker_withdraw(struct worker *w, struct grant_question *q)
 	pthread_mutex_unlock(&w->lock);
 }
 
+static void excuse_owner(struct node *node, struct slice owner)
+{
+	struct map *paused = &node->worker->paused_owners;
+	const int64_t now_us = node_mono_us(node);
+
+	while (paused->n > 0 && *(int64_t *)map_first(paused) < now_us)
+		map_remove(paused, map_first(paused));
+	*(int64_t *)map_ensure(paused, owner, sizeof(int64_t)) =
+		now_us + 2 * DELIVERY_SLEEP_MAX_US + node->worker->policy.stall_us;
+}
+
 static uint64_t answer(struct node *node, const struct delivery_news *news)
 {
 	struct task_event event = { .kind = EVENT_IMPORTED, .yes = news->is_whole, .news = news };
@@ -34,6 +45,8 @@ static uint64_t answer(struct node *node, const struct delivery_news *news)
 	}
 	if (!t || !t->copy.desired)
 		return 0;
+	if (news->pause_us > 0 && news->pause_us <= DELIVERY_SLEEP_MAX_US)
+		excuse_owner(node, t->order.owner);
 	if (news->asks && !t->attempt.is_delivered)
 		event.limit = limits_grant(node, t, news, &granted);
 	task_tell(node, t, event);

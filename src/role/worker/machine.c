@@ -317,8 +317,10 @@ static enum copy_failure failure_of(enum kubo_outcome outcome)
 static void stall(struct task *t, struct move *m, const char *text)
 {
 	const bool is_new_loss = t->pin.untried || (t->pin.lost && !task_is_damaged(t));
+	const bool is_paused =
+		m->view->now_us < t->attempt.excused_until || m->view->now_us < m->event->at_us;
 
-	if (m->view->now_us >= t->attempt.excused_until || is_new_loss) {
+	if (!is_paused || is_new_loss) {
 		fail(t, m, FAILURE_STALLED, text);
 		return;
 	}

@@ -36,7 +36,7 @@ enum task_event_kind {
 	EVENT_RESUME,   /* the cause of its back-off is gone */
 	EVENT_RETRY_AT, /* `at_us`, whatever else it would wait for */
 	/* the outcomes of actions */
-	EVENT_DONE,       /* `done` */
+	EVENT_DONE,       /* `done`; `at_us`: until when its owner's deliveries wait for a source */
 	EVENT_SCREENED,   /* `text`: the reason of a denial, or NULL */
 	EVENT_REFRESHED,  /* `msg`, or NULL */
 	EVENT_ADMITTED,   /* `limit` */

@@ -242,6 +242,7 @@ struct worker {
 	struct jobs *jobs;
 	int64_t refresh_paused_until; /* mono; see sync_read_requests() */
 	struct fetch_bounds bounds;
+	struct map paused_owners; /* mono: until when their stalls count as no attempt */
 	struct past_removals removed;
 	uint64_t deny_changes;  /* of the deny list, as last seen; 0: it is empty;
 				      UINT64_MAX: not seen yet */

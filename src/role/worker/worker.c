@@ -204,6 +204,7 @@ void worker_free(struct worker *w)
 	kubo_free(w->options.kubo);
 	resolver_free(w->resolver);
 	jobs_free(w->jobs);
+	map_free(&w->paused_owners);
 	while (!LIST_EMPTY(&w->calls)) {
 		struct call *call = LIST_FIRST(&w->calls);
 

@@ -249,6 +249,9 @@ void worker_note_corrupt(const struct worker_loan *loan);
  * 0: the size is unknown. */
 void worker_note_size(struct worker *w, uint32_t peer_no, const struct cid *cid, uint64_t bytes);
 
+/* A delivery keeps its thread during a pause of up to this time, so other CIDs of its owner wait behind it. */
+#define DELIVERY_SLEEP_MAX_US (10 * US_PER_S)
+
 struct delivery_news { /* of a server that brings the blocks of a CID */
 	struct cid cid;
 	uint64_t dag_bytes;  /* that it knows to be on the node */

@@ -130,6 +130,26 @@ static void a_pause_is_no_attempt_while_it_lasts(void **state UNUSED)
 	assert_int_not_equal(roles_copy(r, 1, PEER).attempts, 0);
 }
 
+static void short_pauses_excuse_the_pins_of_that_owner_that_wait_behind_them(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+
+	pin_unprovided(r, 1, 3);
+	pin_unprovided(r, 2, 3);
+	provide(r, 3, 3);
+	fake_kubo_withdraw(r->fake, 0, roles_text(r, 3));
+	roles_pin(r, "bob", 3, NULL);
+	for (int i = 0; i < 100; i++) {
+		tell(r, 1, (struct delivery_news){ .pause_us = 5 * US_PER_S });
+		roles_run(r, 5 * US_PER_S);
+	}
+	assert_int_equal(roles_copy(r, 2, PEER).attempts, 0);
+	assert_int_not_equal(roles_copy(r, 3, PEER).attempts, 0);
+	tell(r, 1, (struct delivery_news){ .pause_us = US_PER_DAY });
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_not_equal(roles_copy(r, 2, PEER).attempts, 0);
+}
+
 static void
 an_upload_pins_only_after_the_fetch_is_cancelled_and_is_not_added_again(void **state UNUSED)
 {
@@ -186,6 +206,7 @@ int main(void)
 		cmocka_unit_test(no_quota_limits_the_return_of_lost_content),
 		cmocka_unit_test(nothing_is_granted_that_is_unwanted_or_already_there),
 		cmocka_unit_test(a_pause_is_no_attempt_while_it_lasts),
+		cmocka_unit_test(short_pauses_excuse_the_pins_of_that_owner_that_wait_behind_them),
 		cmocka_unit_test(
 			an_upload_pins_only_after_the_fetch_is_cancelled_and_is_not_added_again),
 		cmocka_unit_test(a_pin_that_a_probe_has_missed_is_not_added_again),
