@@ -4,14 +4,6 @@
 #include "nodes/gaps.h"
 #include "role/relay/intake.h"
 
-static bool is_among(uint32_t peer, const uint32_t *peers, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		if (peers[i] == peer)
-			return true;
-	return false;
-}
-
 static bool has_gap(const struct node_findings *findings, uint32_t peer)
 {
 	for (size_t i = 0; i < findings->n_gaps; i++)
@@ -50,9 +42,9 @@ static bool is_cut_off(const struct delivery *d, const struct relay_plan *plan, 
 	for (const struct peer_row *row = rows; row < rows + n_rows; row++) {
 		if (row->peer_no == d->target)
 			target = row;
-		if (is_among(row->peer_no, plan->sources, plan->n_sources) &&
-		    !has_gap(&known, row->peer_no))
-			untried[n++] = row;
+		for (size_t i = 0; i < plan->n_sources; i++)
+			if (plan->sources[i] == row->peer_no && !has_gap(&known, row->peer_no))
+				untried[n++] = row;
 	}
 	if (!target)
 		return true;

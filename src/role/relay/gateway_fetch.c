@@ -4,15 +4,14 @@
 #include "dag/block_hash.h"
 #include "dag/frontier.h"
 
-#define BLOCK_MAX  ((size_t)4 << 20) /* the limit of a Bitswap message */
-#define ATTEMPTS   3                 /* of one request, without a new block */
-#define PAUSE_US   (500 * US_PER_MS)
-#define MISSES_MAX 10 /* blocks in a row that the gateway does not deliver */
-#define CAR_MISSES_MAX \
-	3 /* CARs that were useless or wasteful; then only single blocks are asked for */
-#define WASTE_BYTES (UINT64_C(16) << 20)
-#define PACE_US     (10 * US_PER_S)
-#define PACE_BYTES  (UINT64_C(1) << 20) /* a gateway that brings less in that time is slow */
+#define BLOCK_MAX      ((size_t)4 << 20) /* the limit of a Bitswap message */
+#define ATTEMPTS       3                 /* of one request, without a new block */
+#define PAUSE_US       (500 * US_PER_MS)
+#define MISSES_MAX     10 /* blocks in a row that the gateway does not deliver */
+#define CAR_MISSES_MAX 3  /* useless or wasteful CARs; then single blocks are asked for */
+#define WASTE_BYTES    (UINT64_C(16) << 20)
+#define PACE_US        (10 * US_PER_S)
+#define PACE_BYTES     (UINT64_C(1) << 20) /* a gateway that brings less in that time is slow */
 
 enum format { FORMAT_CAR, FORMAT_RAW };
 

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <strings.h>
 
+#include "base/locked.h"
 #include "base/map.h"
 #include "base/wakeup.h"
 #include "model/origin_url.h"
@@ -107,11 +108,9 @@ static const char *token_header(const struct gateways *all, const char *url, str
 static int64_t note_reply(struct gateways *all, const char *site, int64_t pause_us)
 {
 	const int64_t now_us = clock_mono_us(all->options.clock);
-	struct pause *pause;
-	bool is_excused;
+	LOCKED(&all->lock);
+	struct pause *pause = map_get(&all->pauses, slice_str(site));
 
-	pthread_mutex_lock(&all->lock);
-	pause = map_get(&all->pauses, slice_str(site));
 	if (!pause && pause_us > 0) {
 		if (all->pauses.n >= PAUSES_MAX)
 			map_remove(&all->pauses, map_first(&all->pauses));
@@ -123,9 +122,7 @@ static int64_t note_reply(struct gateways *all, const char *site, int64_t pause_
 	} else if (pause) {
 		pause->in_a_row = 0;
 	}
-	is_excused = pause && pause->in_a_row <= PAUSES_IN_A_ROW_MAX;
-	pthread_mutex_unlock(&all->lock);
-	return is_excused ? pause_us : 0;
+	return pause && pause->in_a_row <= PAUSES_IN_A_ROW_MAX ? pause_us : 0;
 }
 
 static int64_t pause_of(const struct fetch_reply *reply)

@@ -12,12 +12,12 @@ void worker_ask_grant(struct worker *w, struct grant_question *q)
 
 void worker_withdraw(struct worker *w, struct grant_question *q)
 {
-	pthread_mutex_lock(&w->lock);
+	LOCKED(&w->lock);
+
 	if (w->answering == q)
 		w->answering = NULL;
 	else if (!q->is_answered)
 		TAILQ_REMOVE(&w->questions, q, link);
-	pthread_mutex_unlock(&w->lock);
 }
 
 static void excuse_owner(struct node *node, struct slice owner)
@@ -64,16 +64,12 @@ void deliveries_step(struct worker *w)
 		n++;
 	while (n-- > 0 && (w->answering = TAILQ_FIRST(&w->questions))) {
 		const struct delivery_news news = w->answering->news;
-		struct node *node = NULL;
+		struct node *node = worker_find(w, w->answering->peer_no);
 		uint64_t granted;
 
-		for (unsigned i = 0; i < w->n_nodes; i++)
-			if (w->nodes[i]->peer_no == w->answering->peer_no &&
-			    w->nodes[i]->state == NODE_UP)
-				node = w->nodes[i];
 		TAILQ_REMOVE(&w->questions, w->answering, link);
 		pthread_mutex_unlock(&w->lock);
-		granted = node ? answer(node, &news) : 0;
+		granted = node && node->state == NODE_UP ? answer(node, &news) : 0;
 		pthread_mutex_lock(&w->lock);
 		if (!w->answering)
 			continue;

@@ -21,15 +21,14 @@ bool node_is_denied(struct node *node, const struct task *t, const char **why, s
 	return true;
 }
 
-bool worker_watch_deny_list(struct worker *w, int64_t *due_us, struct err *err)
+bool worker_watch_deny_list(struct worker *w, struct err *err)
 {
 	int64_t now = clock_mono_us(w->options.clock);
 	uint64_t n;
 
-	*due_us = w->deny_at;
 	if (now < w->deny_at)
 		return true;
-	*due_us = w->deny_at = now + w->policy.heartbeat_us;
+	w->deny_at = now + w->policy.heartbeat_us;
 	if (!cluster_deny_changes(w->options.cluster, &n, err))
 		return false;
 	if (n == w->deny_changes)

@@ -59,33 +59,22 @@ uint64_t room_grant(struct node_room room, uint64_t dag_bytes, uint64_t next_byt
 	return bytes > next_bytes ? bytes : next_bytes;
 }
 
-static unsigned index_of(const struct quota_overruns *overruns, struct slice owner)
-{
-	const uint64_t hash = slice_hash(owner);
-	unsigned i = 0;
+struct overrun {
+	uint64_t bytes;
+	unsigned pins;
+};
 
-	while (i < overruns->n && overruns->at[i].owner_hash != hash)
-		i++;
-	return i;
+void overruns_add(struct map *overruns, struct slice owner, uint64_t bytes)
+{
+	struct overrun *sum = map_ensure(overruns, owner, sizeof(*sum));
+
+	sum->bytes += bytes;
+	sum->pins++;
 }
 
-void overruns_add(struct quota_overruns *overruns, struct slice owner, uint64_t bytes)
+bool overruns_exclude(const struct map *overruns, struct slice owner, uint64_t capacity)
 {
-	const unsigned i = index_of(overruns, owner);
+	const struct overrun *sum = capacity > 0 ? map_get(overruns, owner) : NULL;
 
-	if (i == OVERRUNS_MAX)
-		return;
-	overruns->n += i == overruns->n;
-	overruns->at[i].owner_hash = slice_hash(owner);
-	overruns->at[i].bytes += bytes;
-	overruns->at[i].pins++;
-}
-
-bool overruns_exclude(const struct quota_overruns *overruns, struct slice owner, uint64_t capacity)
-{
-	const unsigned i = index_of(overruns, owner);
-
-	if (i == overruns->n || capacity == 0)
-		return false;
-	return overruns->at[i].pins > 1 && overruns->at[i].bytes > capacity / 10;
+	return sum && sum->pins > 1 && sum->bytes > capacity / 10;
 }

@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "base/map.h"
 #include "model/copy.h"
 
 struct node_room {
@@ -30,21 +31,11 @@ bool room_admits(struct node_room room, const struct room_fetch *fetch);
 /* Whether a fetch that has just advanced must stop. */
 bool room_stops(struct node_room room, const struct room_fetch *fetch);
 
-#define OVERRUNS_MAX 64 /* owners; further ones are not counted */
-
-struct quota_overruns { /* what fetches that their quota has stopped have left on one node, by owner */
-	struct {
-		uint64_t owner_hash, bytes;
-		unsigned pins;
-	} at[OVERRUNS_MAX];
-	unsigned n;
-};
-
-/* Counts the bytes of one such fetch. */
-void overruns_add(struct quota_overruns *overruns, struct slice owner, uint64_t bytes);
+/* `overruns` has what fetches that their quota has stopped have left on one node, by owner.  Adds one such fetch. */
+void overruns_add(struct map *overruns, struct slice owner, uint64_t bytes);
 
 /* True if several of them take over a tenth of the node, so that the owner may begin no further first fetch there. */
-bool overruns_exclude(const struct quota_overruns *overruns, struct slice owner, uint64_t capacity);
+bool overruns_exclude(const struct map *overruns, struct slice owner, uint64_t capacity);
 
 /* Whether one more fetch may start beside `n_unreported` others, whose sizes are not known yet. */
 bool room_takes_another(struct node_room room, unsigned n_unreported);

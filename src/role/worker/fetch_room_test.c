@@ -93,7 +93,7 @@ static void fewer_fetches_start_at_once_as_a_node_fills(void **state UNUSED)
 
 static void one_overrun_excludes_nobody_and_several_only_their_owner(void **state UNUSED)
 {
-	struct quota_overruns overruns = { 0 };
+	struct map overruns = { 0 };
 
 	overruns_add(&overruns, SLICE_LIT("a"), 50 * MB);
 	overruns_add(&overruns, SLICE_LIT("b"), MB);
@@ -102,6 +102,7 @@ static void one_overrun_excludes_nobody_and_several_only_their_owner(void **stat
 	overruns_add(&overruns, SLICE_LIT("b"), MB);
 	assert_true(overruns_exclude(&overruns, SLICE_LIT("a"), 100 * MB));
 	assert_false(overruns_exclude(&overruns, SLICE_LIT("b"), 100 * MB));
+	map_free(&overruns);
 }
 
 int main(void)

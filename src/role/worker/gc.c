@@ -135,12 +135,6 @@ static void assert_counts(struct node *node)
 	assert(counts.damaged == node->counts.damaged);
 }
 
-/* Assignments that are still to be read from the store may be such copies. */
-static bool may_have_untried(const struct node *node)
-{
-	return node->counts.untried > 0 || node->syncing;
-}
-
 /* Is all that the comparison found pinned again, as far as it can be, and has all else that waited
  * had its try? */
 static bool has_compared(const struct node *node)
@@ -148,7 +142,7 @@ static bool has_compared(const struct node *node)
 	if (node->gc.compared_at == 0 || node->counts.rescue > 0 ||
 	    atomic_load(&node->gc.loans) > 0)
 		return false;
-	if (may_have_untried(node))
+	if (node->counts.untried > 0 || node->syncing) /* the store may have more of them */
 		return false;
 	return node->gc.compared_at + node->worker->policy.stall_us <= node_mono_us(node) ||
 	       (node->turn.n_fresh == 0 && !node_is_trying(node));
@@ -204,7 +198,7 @@ static void step_comparing(struct node *node, int64_t *due_us)
 
 	if (has_compared(node)) {
 		drain(node);
-		*due_us = now;
+		sooner(due_us, now);
 	} else if (node->gc.until <= now && node->counts.untried > 0 && node->disk_full) {
 		give_up(node,
 			"its disk is too full to restore lost pins, whose blocks a collection "
@@ -213,9 +207,9 @@ static void step_comparing(struct node *node, int64_t *due_us)
 		give_up(node,
 			"the inventory check or the repair of lost pins did not finish in time");
 	} else {
-		*due_us = node->gc.until;
-		if (node->gc.compared_at > 0 && tried_at > now && tried_at < *due_us)
-			*due_us = tried_at;
+		sooner(due_us, node->gc.until);
+		if (node->gc.compared_at > 0 && tried_at > now)
+			sooner(due_us, tried_at);
 	}
 }
 
@@ -240,10 +234,8 @@ static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 		return postpone(node, err);
 	if (!protect_is_ready(node))
 		return true;
-	if (node->gc.until <= node_mono_us(node))
+	if (node_is_due(node, node->gc.until, due_us))
 		node_break_off(node, true);
-	else
-		*due_us = node->gc.until;
 	if (node->n_calls > 0)
 		return true;
 	assert_counts(node);
@@ -254,22 +246,17 @@ static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 
 bool gc_step(struct node *node, int64_t *due_us, struct err *err)
 {
-	*due_us = INT64_MAX;
 	if (node->state != NODE_UP &&
 	    (node->gc.phase == GC_COMPARING || node->gc.phase == GC_DRAINING))
 		give_up(node, "the node is unreachable");
 	if (node->state != NODE_UP)
 		return true;
-	if (node->gc.phase == GC_NONE && should_begin(node)) {
+	/* A loss that turns up during the drain cannot be fetched, so the collection begins again. */
+	if (node->gc.phase == GC_DRAINING ? node->counts.untried > 0
+					  : node->gc.phase == GC_NONE && should_begin(node)) {
 		assert_counts(node);
 		compare_first(node);
-		*due_us = node_mono_us(node); /* this step's comparison has been */
-		return true;
-	}
-	if (node->gc.phase == GC_DRAINING && node->counts.untried > 0) {
-		compare_first(
-			node); /* a loss has turned up meanwhile, and nothing is fetched now */
-		*due_us = node_mono_us(node);
+		sooner(due_us, node_mono_us(node)); /* this step's comparison has been */
 		return true;
 	}
 	if (node->gc.phase == GC_COMPARING)

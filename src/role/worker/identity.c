@@ -2,8 +2,8 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "base/alloc.h"
 #include "base/log.h"
+#include "model/heap_text.h"
 #include "role/worker/node.h"
 
 /* ---- who a node is -------------------------------------------------------------------- */
@@ -13,14 +13,7 @@ static void drop_tasks(struct node *node)
 	FOR_EACH_TASK (t, &node->journal)
 		node_leave_turn(t);
 	journal_clear(&node->journal);
-}
-
-static void free_addresses(struct node *node)
-{
-	for (size_t i = 0; i < node->addresses.n; i++)
-		xfree((void *)node->addresses.at[i].ptr);
-	xfree(node->addresses.at);
-	node->addresses = (struct slice_list){ 0 };
+	map_free(&node->limits.overruns);
 }
 
 void node_deinit(struct node *node)
@@ -30,7 +23,7 @@ void node_deinit(struct node *node)
 	turn_deinit(&node->removals);
 	map_free(&node->unmeasured);
 	inventory_free(node->inventory);
-	free_addresses(node);
+	heap_texts_free(node->addresses);
 	space_clear_leftovers(node);
 	sources_free(node->sources);
 	map_free(&node->vouched);
@@ -54,10 +47,8 @@ static void forget_numbers(struct node *node)
 static void drop_work(struct node *node)
 {
 	struct worker *w = node->worker;
-	struct call *call;
 
-	LIST_FOREACH(call, &w->calls, running)
-	{
+	for (struct call *call = LIST_FIRST(&w->calls); call; call = LIST_NEXT(call, running)) {
 		if (call->node != node || call->kind == KUBO_ID)
 			continue;
 		call->orphan = true;
@@ -170,8 +161,8 @@ static bool same_addresses(const struct node *node, const struct kubo_node_id *w
 
 static void keep_addresses(struct node *node, const struct kubo_node_id *who)
 {
-	free_addresses(node);
-	node->addresses.at = xcalloc(who->n_addrs, sizeof(struct slice));
+	heap_texts_free(node->addresses);
+	node->addresses = (struct slice_list){ .at = xcalloc(who->n_addrs, sizeof(struct slice)) };
 	for (unsigned i = 0; i < who->n_addrs; i++)
 		node->addresses.at[node->addresses.n++] = slice_str(xstrdup(who->addrs[i]));
 }
@@ -437,59 +428,23 @@ static void report_measurement(struct node *node, const struct kubo_done *done)
 		jobs_fail(node->worker->jobs, run, done->text);
 }
 
-bool node_answered(struct node *node, const struct kubo_done *done, struct err *err)
+static bool take_repo_stat(struct node *node, const struct kubo_done *done, struct err *err)
+{
+	report_measurement(node, done);
+	if (done->outcome == KUBO_OK) {
+		node->used_at = node_mono_us(node) - done->took_us;
+		note_repo(node, &done->repo);
+	}
+	if (done->id == node->gc.op)
+		return gc_done(node, done, err);
+	node->repo_op = 0;
+	return true;
+}
+
+static bool take_id(struct node *node, const struct kubo_done *done, struct err *err)
 {
 	struct err old;
 
-	if (done->id == node->direct_pins.op) {
-		direct_pins_take(node, done);
-		return true;
-	}
-	if (done->kind == KUBO_HASH_ON_READ || done->kind == KUBO_PROCESS)
-		return hash_trust_done(node, done, err);
-	if (done->kind == KUBO_PIN_LIST)
-		return inventory_take(node, done, err);
-	if (done->kind == KUBO_DAG_STAT || done->kind == KUBO_BLOCK_STAT)
-		return measure_done(node, done, err);
-	if (done->id == node->protection.op) {
-		protect_done(node, done);
-		return true;
-	}
-	if (done->kind == KUBO_DAG_EXPORT || done->kind == KUBO_PIN_LS)
-		return scrub_done(node, done, err);
-	if (done->kind == KUBO_REPO_VERIFY) {
-		repair_dropped(node, done);
-		return true;
-	}
-	if (done->id == node->empty_block_op) {
-		node->empty_block_op = 0;
-		return true;
-	}
-	if (done->kind == KUBO_SELF_TEST) {
-		faults_done(node, done);
-		return true;
-	}
-	if (done->kind == KUBO_BLOCK_PUT) {
-		space_probed(node, done);
-		return true;
-	}
-	if (done->kind == KUBO_REPO_STAT) {
-		report_measurement(node, done);
-		if (done->outcome == KUBO_OK) {
-			node->used_at = node_mono_us(node) - done->took_us;
-			note_repo(node, &done->repo);
-		}
-		if (done->id == node->gc.op)
-			return gc_done(node, done, err);
-		node->repo_op = 0;
-		return true;
-	}
-	if (done->kind == KUBO_SWARM_CONNECT) {
-		node->n_dials--;
-		return true;
-	}
-	if (done->kind == KUBO_REPO_GC)
-		return gc_done(node, done, err);
 	assert(done->kind == KUBO_ID);
 	node->id_op = 0;
 	if (node->state == NODE_GONE)
@@ -500,5 +455,38 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		node_down(node, old.text);
 	else
 		return node_up(node, &done->who, err) && hash_trust_ask(node, err);
+	return true;
+}
+
+bool node_answered(struct node *node, const struct kubo_done *done, struct err *err)
+{
+	if (done->id == node->direct_pins.op)
+		direct_pins_take(node, done);
+	else if (done->id == node->protection.op)
+		protect_done(node, done);
+	else if (done->id == node->empty_block_op)
+		node->empty_block_op = 0;
+	else if (done->kind == KUBO_REPO_VERIFY)
+		repair_dropped(node, done);
+	else if (done->kind == KUBO_SELF_TEST)
+		faults_done(node, done);
+	else if (done->kind == KUBO_BLOCK_PUT)
+		space_probed(node, done);
+	else if (done->kind == KUBO_SWARM_CONNECT)
+		node->n_dials--;
+	else if (done->kind == KUBO_HASH_ON_READ || done->kind == KUBO_PROCESS)
+		return hash_trust_done(node, done, err);
+	else if (done->kind == KUBO_PIN_LIST)
+		return inventory_take(node, done, err);
+	else if (done->kind == KUBO_DAG_STAT || done->kind == KUBO_BLOCK_STAT)
+		return measure_done(node, done, err);
+	else if (done->kind == KUBO_DAG_EXPORT || done->kind == KUBO_PIN_LS)
+		return scrub_done(node, done, err);
+	else if (done->kind == KUBO_REPO_STAT)
+		return take_repo_stat(node, done, err);
+	else if (done->kind == KUBO_REPO_GC)
+		return gc_done(node, done, err);
+	else
+		return take_id(node, done, err);
 	return true;
 }

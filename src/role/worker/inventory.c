@@ -333,7 +333,7 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 	node->inventory->has_strays |= !msg.copy.desired;
 	node->inventory->has_unknown |= !msg.copy.desired && copy_settled(&msg.copy);
 	if (!msg.copy.desired && copy_settled(&msg.copy) && !journal_is_full(node))
-		node_assign(node, &msg);
+		node_assign(node, &msg, 0);
 	return true;
 }
 
@@ -526,7 +526,7 @@ static bool repair_copy(struct node *node, struct slice cid, enum pin_mode mode,
 	if (!found || !msg.copy.desired || copy_state(&msg.copy) != COPY_PINNED ||
 	    msg.copy.mode < mode)
 		return true;
-	task_tell(node, node_assign(node, &msg),
+	task_tell(node, node_assign(node, &msg, 0),
 		  EVENT(NOT_LISTED, .yes = msg.copy.observed_at <= listed_at));
 	return true;
 }
@@ -570,7 +570,7 @@ static bool catch_up(struct node *node, const struct peer_pin *row, struct err *
 	if (!node_assignment(node, row->cid, node->inventory->mem, &msg, &found, err))
 		return false;
 	if (found && msg.copy.gen == task->copy.gen)
-		node_assign(node, &msg);
+		node_assign(node, &msg, 0);
 	return true;
 }
 
@@ -676,13 +676,12 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 	return true;
 }
 
-bool inventory_step(struct node *node, bool *more, struct err *err)
+bool inventory_step(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct inventory *inv = node->inventory;
 	size_t rows = 0, looked;
 	bool full = false;
 
-	*more = false;
 	if (!inv || inv->phase != COMPARING)
 		return true;
 	for (unsigned i = 0; i < PAGES_A_STEP && rows < ROWS_A_STEP; i++, rows += looked) {
@@ -693,6 +692,8 @@ bool inventory_step(struct node *node, bool *more, struct err *err)
 		if (full)
 			return true; /* a repository that was lost: bit by bit, as tasks end */
 	}
-	*more = inv->pb < PEER_PIN_BUCKETS;
-	return *more || next_phase(node, err) || break_off(node);
+	if (inv->pb == PEER_PIN_BUCKETS)
+		return next_phase(node, err) || break_off(node);
+	sooner(due_us, node_mono_us(node));
+	return true;
 }

@@ -22,8 +22,8 @@ void worker_note_size(struct worker *w, uint32_t peer_no, const struct cid *cid,
 void known_size_take(struct node *node, const struct cid *cid, uint64_t *bytes, bool *was_walked)
 {
 	struct worker *w = node->worker;
+	LOCKED(&w->lock);
 
-	pthread_mutex_lock(&w->lock);
 	for (size_t i = 0; i < KNOWN_SIZES && i < w->n_known_sizes; i++) {
 		struct known_size *known = &w->known_sizes[i];
 
@@ -35,5 +35,4 @@ void known_size_take(struct node *node, const struct cid *cid, uint64_t *bytes, 
 		*was_walked |= node_mono_us(node) < known->walk_counts_until;
 		known->walk_counts_until = 0;
 	}
-	pthread_mutex_unlock(&w->lock);
 }

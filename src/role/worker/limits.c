@@ -116,9 +116,7 @@ void limits_measured(struct node *node)
 	}
 	if (node->disk_full)
 		limits->full_until = node_mono_us(node) + limits->full_for_us;
-	else if (limits->full_at > 0 &&
-		 node->used_bytes >=
-			 limits->full_at) /* the disk has grown, or other files have gone */
+	else if (limits->full_at > 0 && node->used_bytes >= limits->full_at) /* it has room again */
 		limits->full_at = limits->full_for_us = 0;
 	else if (node_mono_us(node) > limits->full_until)
 		limits->full_at = 0;
@@ -331,7 +329,7 @@ static void resume_fetches(struct node *node)
 {
 	struct resume_check check = { .node = node, .room = room_of(node) };
 
-	node->limits.overruns = (struct quota_overruns){ 0 };
+	map_free(&node->limits.overruns);
 	FOR_EACH_TASK (t, &node->journal)
 		limits_count_overrun(node, t);
 	FOR_EACH_TASK (t, &node->journal)

@@ -29,7 +29,7 @@ struct node_limits {
 	bool may_have_limited; /* tasks that wait for a limit to be raised */
 	int64_t resume_at;     /* mono; of their next check */
 	unsigned resume_round;
-	struct quota_overruns overruns; /* recounted with each such check */
+	struct map overruns; /* recounted with each such check */
 };
 
 /* When another fetch may start, in mono time.  INT64_MAX: when a running call has ended. */

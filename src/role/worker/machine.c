@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "base/alloc.h"
 #include "kubo/classify.h"
+#include "model/heap_text.h"
 #include "model/lost_found.h"
 #include "model/root_block.h"
 #include "role/worker/partial.h"
@@ -39,24 +39,14 @@ static bool found_our_pin(const struct move *m)
 
 /* ---- texts ---- */
 
-static struct slice keep(struct slice from)
-{
-	uint8_t *bytes = xmalloc(from.len + 1);
-
-	if (from.len > 0)
-		memcpy(bytes, from.ptr, from.len);
-	bytes[from.len] = '\0';
-	return SLICE_OF(bytes, from.len);
-}
-
 static void set_error(struct task *t, struct slice text)
 {
-	uint8_t *old = (uint8_t *)(uintptr_t)t->copy.error.ptr;
+	const struct slice old = t->copy.error;
 
 	if (text.len > TASK_ERROR_MAX)
 		text.len = TASK_ERROR_MAX;
-	t->copy.error = text.len > 0 ? keep(text) : (struct slice){ 0 };
-	xfree(old);
+	t->copy.error = text.len > 0 ? heap_text(text) : (struct slice){ 0 };
+	heap_text_free(old);
 }
 
 /* Keeps the record of the copy's damage.  `text` may be empty. */
@@ -1367,14 +1357,14 @@ static void take_requests(struct task *t, const struct bus_msg *msg)
 	struct task_order *order = &t->order;
 
 	task_order_free(order);
-	order->owner = keep(msg->owner);
+	order->owner = heap_text(msg->owner);
 	order->asked_at = msg->asked_at;
 	order->read_first = msg->read_first;
 	order->root_first = msg->root_first;
 	order->origins = (struct slice_list){ .at = xcalloc(msg->origins.n, sizeof(struct slice)),
 					      .n = msg->origins.n };
 	for (size_t i = 0; i < msg->origins.n; i++)
-		order->origins.at[i] = keep(msg->origins.at[i]);
+		order->origins.at[i] = heap_text(msg->origins.at[i]);
 }
 
 /* The assignment is already in progress.  A newer request may add origins that have the missing blocks. */

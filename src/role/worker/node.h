@@ -167,8 +167,7 @@ struct node {
 	int64_t drop_pause_us;         /* added to that; it grows while drops are refused */
 	const char *drop_refusal;      /* why the last one was; static text, or NULL */
 	struct source_search *sources; /* NULL: none is running */
-	struct map
-		vouched; /* mono, by multihash: until when a server counts as a source of the block */
+	struct map vouched;            /* mono, by multihash: until when a server has the block */
 
 	/* space */
 	bool disk_full;
@@ -381,10 +380,9 @@ bool contest_take(struct node *newcomer, const struct node *asked, unsigned inde
 
 /* ---- queue.c: tasks that wait --------------------------------------------------- */
 
-/* Takes an assignment: makes or changes the task, and returns it.  NULL: the CID is malformed. */
-struct task *node_assign(struct node *node, const struct bus_msg *msg);
-/* The same for one that has waited in the store since then (mono). */
-struct task *node_assign_since(struct node *node, const struct bus_msg *msg, int64_t since_us);
+/* Makes or changes the task of an assignment, and returns it; NULL if the CID is malformed.  `since_us` (mono), unless
+ * 0, is since when it has waited in the store. */
+struct task *node_assign(struct node *node, const struct bus_msg *msg, int64_t since_us);
 /* Makes a task wait for a turn after that time (mono), or with 0 as fresh work. */
 void node_place(struct node *node, struct task *task, int64_t due_us);
 /* Takes a task's turn away; it may have none. */
@@ -558,8 +556,8 @@ bool node_is_denied(struct node *node, const struct task *task, const char **why
 /* Judges one task by the list as it is now: if that says anything else than before, a running fetch
  * is broken off, and the task gets a turn soon in which a probe comes first. */
 bool node_judge(struct node *node, struct task *task, struct err *err) MUST_CHECK;
-/* Notices that the list was changed; *due_us: to be called again then. */
-bool worker_watch_deny_list(struct worker *w, int64_t *due_us, struct err *err) MUST_CHECK;
+/* Notices that the list was changed.  It is due again at w->deny_at. */
+bool worker_watch_deny_list(struct worker *w, struct err *err) MUST_CHECK;
 /* After that: a part of the node's tasks is judged by it anew.  Gives when to be called again
  * (mono); INT64_MAX: all are. */
 int64_t node_judge_tasks(struct node *node);
@@ -577,7 +575,7 @@ void node_show_fetches(struct node *node);
 
 /* ---- gc.c: collection --------------------------------------------------------------- */
 
-/* Begins what is ordered or due, goes on with what has begun; *due_us: to be called again then. */
+/* Begins what is ordered or due, goes on with what has begun, and lowers *due_us. */
 bool gc_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 /* A call of the collection has ended. */
 bool gc_done(struct node *node, const struct kubo_done *done, struct err *err) MUST_CHECK;
@@ -628,8 +626,8 @@ void inventory_see_size(struct node *node, uint64_t used_bytes);
 bool inventory_start(struct node *node, struct err *err) MUST_CHECK;
 /* A part of the node's list, or its end. */
 bool inventory_take(struct node *node, const struct kubo_done *done, struct err *err) MUST_CHECK;
-/* Goes on comparing after the list has ended; *more tells whether there is more to do. */
-bool inventory_step(struct node *node, bool *more, struct err *err) MUST_CHECK;
+/* Goes on comparing after the list has ended, and lowers *due_us if there is more to do. */
+bool inventory_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 /* True while the node is sending its list of pins. */
 bool inventory_is_listing(const struct inventory *inventory); /* NULL: false */
 /* How many reports it may give yet. */
@@ -638,8 +636,8 @@ void inventory_free(struct inventory *inventory);         /* NULL is fine */
 
 /* ---- sync.c ---- */
 
-/* Reads the next page of the node's open copies, if that is due.  *more: call it again at once. */
-bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err) MUST_CHECK;
+/* Reads the next page of the node's open copies, if that is due, and lowers *due_us. */
+bool sync_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 
 /* Re-reads the owner and the origins of a fetch that is about to be retried.  Requests come and go
  * without a new generation, and their creation times do not order those changes (rule R1).  False if the

@@ -56,7 +56,7 @@ static void after_new_order(struct node *node, struct task *t, const struct bus_
 		log_err(LOG_WARN, &err, "cannot read the deny list");
 }
 
-struct task *node_assign_since(struct node *node, const struct bus_msg *msg, int64_t since_us)
+struct task *node_assign(struct node *node, const struct bus_msg *msg, int64_t since_us)
 {
 	struct task *t = journal_find(&node->journal, msg->cid);
 	const bool is_new = !t || msg->copy.gen > t->copy.gen;
@@ -72,11 +72,6 @@ struct task *node_assign_since(struct node *node, const struct bus_msg *msg, int
 	if (is_new)
 		after_new_order(node, t, msg);
 	return t;
-}
-
-struct task *node_assign(struct node *node, const struct bus_msg *msg)
-{
-	return node_assign_since(node, msg, 0);
 }
 
 void node_revive(struct node *node)

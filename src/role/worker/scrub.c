@@ -180,7 +180,7 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 		return true;
 	if (done->outcome == KUBO_OK && quiet) {
 		/* A settled direct copy may be pinned recursively after a restore. */
-		task_tell(node, node_assign(node, &msg), EVENT(DOUBT_MODE));
+		task_tell(node, node_assign(node, &msg, 0), EVENT(DOUBT_MODE));
 		return true;
 	}
 	if (done->outcome == KUBO_OK)
@@ -188,7 +188,7 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 	if (damage) {
 		counts->damaged++;
 		/* A survivor stops counting, and is repaired if it is desired again. */
-		return msg.copy.desired ? task_send(node, node_assign(node, &msg),
+		return msg.copy.desired ? task_send(node, node_assign(node, &msg, 0),
 						    EVENT(DAMAGED, .text = damage), err)
 					: report(node, &msg, CHECK_DAMAGED, damage, err);
 	}

@@ -7,17 +7,16 @@
  *
  * A server that has read a good copy of the block from outside the nodes says so unasked.
  */
-#include "base/alloc.h"
 #include "role/worker/node.h"
 
 #define VOUCHED_MAX 10000
 #define VOUCHED_US  US_PER_DAY /* a run of repo/verify takes hours on a large node */
 
 struct source_search {
+	struct arena *mem;  /* holds the search itself */
 	struct cid *blocks; /* that have no source yet */
 	size_t n_blocks;
-	bool knows_peers;
-	uint32_t *peers; /* not asked yet */
+	uint32_t *peers; /* not asked yet; NULL until they are known */
 	size_t n_peers;
 	uint64_t token;
 	uint32_t asked;     /* the peer whose replies are awaited */
@@ -27,45 +26,39 @@ struct source_search {
 
 void sources_free(struct source_search *search)
 {
-	if (!search)
-		return;
-	xfree(search->blocks);
-	xfree(search->peers);
-	xfree(search);
+	if (search)
+		arena_free(search->mem);
 }
 
 bool sources_begin(struct node *node, const struct kubo_verified *found)
 {
-	struct source_search *s;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cid *blocks = arena_new_array(mem, struct cid, found->n_blocks);
 
 	if (found->n_blocks < found->corrupt)
 		return false;
-	s = xcalloc(1, sizeof(*s));
-	s->blocks = xcalloc(found->n_blocks, sizeof(*s->blocks));
-	s->token = rand_u64(node->worker->options.rand);
-	for (; s->n_blocks < found->n_blocks; s->n_blocks++) {
-		if (!cid_parse(slice_str(found->blocks[s->n_blocks]), &s->blocks[s->n_blocks], NULL,
-			       &(struct err){ 0 })) {
-			sources_free(s);
+	for (size_t i = 0; i < found->n_blocks; i++)
+		if (!cid_parse(slice_str(found->blocks[i]), &blocks[i], NULL, &(struct err){ 0 }))
 			return false;
-		}
-	}
-	node->sources = s;
+	node->sources = arena_new_of(mem, struct source_search);
+	*node->sources = (struct source_search){ .mem = TAKE(mem),
+						 .blocks = blocks,
+						 .n_blocks = found->n_blocks,
+						 .token = rand_u64(node->worker->options.rand) };
 	node->news = true;
 	return true;
 }
 
 bool sources_need_peers(const struct source_search *search)
 {
-	return search && !search->knows_peers;
+	return search && !search->peers;
 }
 
 void sources_set_peers(struct source_search *s, const uint32_t *peers, size_t n)
 {
-	s->peers = xcalloc(n + 1, sizeof(*s->peers));
+	s->peers = arena_new_array(s->mem, uint32_t, n + 1);
 	for (; s->n_peers < n; s->n_peers++)
 		s->peers[s->n_peers] = peers[s->n_peers];
-	s->knows_peers = true;
 }
 
 static bool is_vouched(const struct node *node, const struct cid *block)
@@ -134,7 +127,7 @@ bool sources_step(struct node *node, int64_t *due_us, struct err *err)
 	struct source_search *s = node->sources;
 	bool ok = true;
 
-	if (!s || !s->knows_peers)
+	if (!s || !s->peers)
 		return true;
 	for (size_t i = s->n_blocks; i-- > 0;)
 		if (is_vouched(node, &s->blocks[i]))

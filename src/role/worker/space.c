@@ -9,8 +9,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "base/alloc.h"
 #include "base/log.h"
+#include "model/heap_text.h"
 #include "role/worker/node.h"
 
 #define DOUBT_PAUSE_US (10 * US_PER_MIN)
@@ -107,18 +107,14 @@ void space_probed(struct node *node, const struct kubo_done *done)
 /* The owner's entry in the next report, or NULL if there can be none. */
 static struct leftover *leftover_of(struct node *node, struct slice owner)
 {
-	uint8_t *name;
-
 	for (size_t i = 0; i < node->n_leftovers; i++)
 		if (slice_eq(node->leftovers[i].owner, owner))
 			return &node->leftovers[i];
 	if (owner.len == 0 || node->n_leftovers == LEFTOVERS_MAX)
 		return NULL;
-	name = memcpy(xmalloc(owner.len), owner.ptr, owner.len);
 	node->leftovers =
 		xrealloc(node->leftovers, (node->n_leftovers + 1) * sizeof(*node->leftovers));
-	node->leftovers[node->n_leftovers] =
-		(struct leftover){ .owner = SLICE_OF(name, owner.len) };
+	node->leftovers[node->n_leftovers] = (struct leftover){ .owner = heap_text(owner) };
 	return &node->leftovers[node->n_leftovers++];
 }
 
@@ -141,7 +137,7 @@ void space_add_removed(struct node *node, const struct task *t)
 void space_clear_leftovers(struct node *node)
 {
 	for (size_t i = 0; i < node->n_leftovers; i++)
-		xfree((void *)node->leftovers[i].owner.ptr);
+		heap_text_free(node->leftovers[i].owner);
 	xfree(TAKE(node->leftovers));
 	node->n_leftovers = 0;
 	node->collected = false;

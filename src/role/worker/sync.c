@@ -15,7 +15,7 @@ static void assign_listed(struct node *node, const struct bus_msg *msg)
 	const int64_t now = node_wall_us(node), assigned_at = msg->copy.assigned_at;
 	const bool has_waited = assigned_at > 0 && assigned_at < now;
 
-	node_assign_since(node, msg, has_waited ? node_mono_us(node) - (now - assigned_at) : 0);
+	node_assign(node, msg, has_waited ? node_mono_us(node) - (now - assigned_at) : 0);
 }
 
 /* Retries are left out when the journal is half full, because planners remind of them (R10).  What was never
@@ -119,12 +119,11 @@ static bool make_room(struct node *node)
 	return node->journal.tasks.n < room;
 }
 
-bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err)
+bool sync_step(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct bus_msg *msgs;
 	size_t n;
 
-	*more = false;
 	poll_when_due(node, due_us);
 	if (node->state != NODE_UP || !(node->syncing || node->polling))
 		return true;
@@ -134,8 +133,9 @@ bool sync_step(struct node *node, int64_t *due_us, bool *more, struct err *err)
 		return false;
 	if (n > 0 && !cid_decode(msgs[n - 1].cid, &node->sync_after, err))
 		return false;
-	*more = n == PAGE;
-	if (!*more)
+	if (n == PAGE)
+		sooner(due_us, node_mono_us(node));
+	else
 		node->syncing = node->polling = false;
 	return true;
 }
@@ -169,7 +169,7 @@ bool node_load_task(struct node *node, const struct cid *cid, struct task **out,
 	if (!node_assignment(node, cid_slice(cid), node->worker->mem, &msg, &found, err))
 		return false;
 	if (found && !copy_settled(&msg.copy))
-		*out = node_assign(node, &msg);
+		*out = node_assign(node, &msg, 0);
 	return true;
 }
 

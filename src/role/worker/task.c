@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "base/alloc.h"
+#include "model/heap_text.h"
 #include "model/request.h"
 
 struct slice salted_cid(uint64_t salt, struct slice cid, struct salted_cid *key)
@@ -14,10 +14,8 @@ struct slice salted_cid(uint64_t salt, struct slice cid, struct salted_cid *key)
 
 void task_order_free(const struct task_order *order)
 {
-	for (size_t i = 0; i < order->origins.n; i++)
-		xfree((void *)order->origins.at[i].ptr);
-	xfree(order->origins.at);
-	xfree((void *)order->owner.ptr);
+	heap_texts_free(order->origins);
+	heap_text_free(order->owner);
 }
 
 struct task *journal_find(const struct journal *j, struct slice cid)
@@ -43,7 +41,7 @@ void journal_remove(struct journal *j, struct task *task)
 		j->cursor = map_next(task);
 	task_order_free(&task->order);
 	xfree(task->pin.hidden);
-	xfree((void *)task->copy.error.ptr);
+	heap_text_free(task->copy.error);
 	map_remove(&j->tasks, task);
 }
 

@@ -31,10 +31,10 @@ static struct uploaded *entry_of(const struct worker_loan *loan, const struct ci
 {
 	struct uploaded *u;
 
-	LIST_FOREACH(u, &loan->node->uploaded, link)
-	if (u->loan == loan && cid_eq(&u->cid, cid))
-		return u;
-	u = xcalloc(1, sizeof(*u));
+	for (u = LIST_FIRST(&loan->node->uploaded); u; u = LIST_NEXT(u, link))
+		if (u->loan == loan && cid_eq(&u->cid, cid))
+			return u;
+	u = xmalloc(sizeof(*u));
 	*u = (struct uploaded){ .cid = *cid, .loan = loan };
 	LIST_INSERT_HEAD(&loan->node->uploaded, u, link);
 	return u;

@@ -247,15 +247,14 @@ static void take_assignment(void *ctx, const struct bus_msg *msg)
 	    past_removals_supersede(&node->worker->removed, node->peer_no, msg->cid, msg->copy.gen,
 				    node_mono_us(node)))
 		return;
-	node_assign(node, msg);
+	node_assign(node, msg, 0);
 }
 
-static bool take_assignments(struct node *node, bool *more, struct err *err)
+static bool take_assignments(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct worker *w = node->worker;
 	size_t n;
 
-	*more = false;
 	if (!node->subscribed)
 		return true;
 	/* What can be done without makes room for what is new: the store brings it back. */
@@ -271,7 +270,8 @@ static bool take_assignments(struct node *node, bool *more, struct err *err)
 	if (!bus_take(w->options.bus, BUS_PIN_ASSIGN, node->peer_no, TAKE_MAX, take_assignment,
 		      node, &n, err))
 		return false;
-	*more = n == TAKE_MAX;
+	if (n == TAKE_MAX)
+		sooner(due_us, node_mono_us(node));
 	return true;
 }
 
@@ -389,20 +389,19 @@ static bool tell_health(struct node *node, int64_t now, struct err *err)
 	return false;
 }
 
-static bool compare(struct node *node, int64_t now, bool *more, struct err *err)
+static bool compare(struct node *node, int64_t now, int64_t *due_us, struct err *err)
 {
-	*more = false;
 	if (node->state == NODE_UP && inventory_is_due(node, now) && !inventory_start(node, err))
 		return false;
-	return inventory_step(node, more, err);
+	return inventory_step(node, due_us, err);
 }
 
 /* No part waits for another that fails: while the store takes no writes, as on a full disk, the
  * node collects and ends what runs. */
 static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 {
-	int64_t now = node_mono_us(node), gc_at = INT64_MAX;
-	bool more_msgs = false, more_sync = false, more_compare = false, ok = true;
+	int64_t now = node_mono_us(node);
+	bool ok = true;
 	struct err why;
 
 	if (node->state == NODE_GONE)
@@ -412,16 +411,16 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(faults_step(node, due_us, &why), &ok, err, &why);
 	expect(limits_step(node, due_us, &why), &ok, err, &why);
 	expect(tell_health(node, now, &why), &ok, err, &why);
-	expect(take_assignments(node, &more_msgs, &why), &ok, err, &why);
-	expect(sync_step(node, due_us, &more_sync, &why), &ok, err, &why);
+	expect(take_assignments(node, due_us, &why), &ok, err, &why);
+	expect(sync_step(node, due_us, &why), &ok, err, &why);
 	sooner(due_us, node_judge_tasks(node));
 	expect(hash_trust_step(node, &why), &ok, err, &why);
 	expect(uploaded_step(node, due_us, &why), &ok, err, &why);
 	verify_step(node);
 	/* Slots are taken away before they are given. */
-	expect(compare(node, now, &more_compare, &why), &ok, err, &why);
+	expect(compare(node, now, due_us, &why), &ok, err, &why);
 	expect(protect_step(node, due_us, &why), &ok, err, &why);
-	expect(gc_step(node, &gc_at, &why), &ok, err, &why);
+	expect(gc_step(node, due_us, &why), &ok, err, &why);
 	expect(node_watch(node, due_us, &why), &ok, err, &why);
 	expect(confirm_step(node, due_us, &why), &ok, err, &why);
 	expect(direct_pins_step(node, &why), &ok, err, &why);
@@ -431,14 +430,12 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(sources_step(node, due_us, &why), &ok, err, &why);
 	expect(repair_step(node, due_us, &why), &ok, err, &why);
 	verify_step(node);
-	if (more_msgs || more_sync || more_compare ||
-	    (node->verification.state == VERIFY_CHECKING && !node->inventory && ok))
+	if (node->verification.state == VERIFY_CHECKING && !node->inventory && ok)
 		*due_us = now;
 	if (!node->id_op)
 		sooner(due_us, node->heartbeat_at);
 	if (node->peer_no > 0)
 		sooner(due_us, node->report_at);
-	sooner(due_us, gc_at);
 	sooner(due_us, node_begin_due(node));
 	return ok;
 }
@@ -446,8 +443,8 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err *err)
 {
 	struct kubo_done done;
-	struct err deny_why = { 0 };
-	int64_t until = until_us, deny_at;
+	struct err why = { 0 };
+	int64_t until = until_us;
 	bool ok = true;
 	unsigned n = 0;
 
@@ -455,8 +452,6 @@ bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err
 	w->bounds.silent = false;
 	*due_us = clock_mono_us(w->options.clock) + w->policy.heartbeat_us;
 	while (n < RESULTS_MAX && kubo_next(w->options.kubo, until, &done)) {
-		struct err why = { 0 };
-
 		expect(finish(w, &done, &why), &ok, err, &why);
 		until = 0;
 		n++;
@@ -465,23 +460,17 @@ bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err
 	}
 	if (n == RESULTS_MAX)
 		*due_us = 0; /* there may be more */
-	for (unsigned i = 0; i < w->n_nodes; i++) {
-		struct err why = { 0 };
-
+	for (unsigned i = 0; i < w->n_nodes; i++)
 		expect(node_look_last(w->nodes[i], &why), &ok, err, &why);
-	}
 	take_added(w);
 	leave_dropped(w);
 	if (resolver_take(w->resolver, worker_dial_found, w) > 0)
 		sooner(due_us, clock_mono_us(w->options.clock) + RESOLVE_LOOK_US);
-	expect(worker_watch_deny_list(w, &deny_at, &deny_why), &ok, err, &deny_why);
-	sooner(due_us, deny_at);
+	expect(worker_watch_deny_list(w, &why), &ok, err, &why);
+	sooner(due_us, w->deny_at);
 	deliveries_step(w);
-	for (unsigned i = 0; i < w->n_nodes; i++) {
-		struct err why = { 0 };
-
+	for (unsigned i = 0; i < w->n_nodes; i++)
 		expect(step_node(w->nodes[i], due_us, &why), &ok, err, &why);
-	}
 	show(w);
 	return ok;
 }

@@ -186,8 +186,7 @@ struct worker_node { /* a copy, for status pages and metrics */
 	bool scrubs;                  /* false: its worker is of an earlier release */
 	struct scrub_counts scrubbed; /* since the start */
 	unsigned damaged;             /* copies that wait for their repair */
-	unsigned
-		missing; /* pins that it has lost, and that are not fetched or marked as damaged yet */
+	unsigned missing;             /* lost pins that are not fetched or marked as damaged yet */
 	bool disk_full;
 	bool cannot_write;     /* for that or another reason; it reports no free space meanwhile */
 	bool is_faulty;        /* it fails the test of some command */
