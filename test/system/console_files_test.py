@@ -188,6 +188,7 @@ class Files(ConsoleStory):
         expect(self.page.get_by_text("No pins yet")).to_have_count(0)
         self.check("admin-without-pins")
         self.follow("Show the pins of all owners")
+        expect(self.page.get_by_role("columnheader", name="Owner")).to_be_visible()  # the old page has a search too
         self.page.get_by_label("Search").fill("of a tenant")
         expect(self.row("of a tenant")).to_contain_text(self.owner)
 
