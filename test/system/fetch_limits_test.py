@@ -1,6 +1,6 @@
 """Large and unfinished content on real Kubo (rule R20): limits, collections and placement.
 
-usage: fetch_limits_test.py [Remote]SmallDisks|[Remote]Collections|[Remote]Placement
+usage: fetch_limits_test.py [Remote]SmallDisks|[Remote]LargerDisks|[Remote]Collections|[Remote]Placement
 """
 
 import hashlib
@@ -62,25 +62,25 @@ class WithProvider(OnKubo):
         return " ".join(copy.get("error", "") for copy in copies).strip()
 
 
-class SmallDisks(WithProvider):
-    """Three nodes with a StorageMax of 40 MB, on disks of 50 MiB.  It mounts them, and so needs root."""
+class OnDisks(WithProvider):
+    """Three nodes with a StorageMax of 40 MB on disks of 50 MiB, times `scale`.  It mounts them, and so needs root."""
 
-    count = 4
+    count, scale = 4, 1
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         for node in cls.nodes[:3]:
             blocks = pathlib.Path(node.tool.dir, f"node{node.n}", "blocks")
-            node.configure("Datastore.StorageMax", "40MB")
+            node.configure("Datastore.StorageMax", f"{40 * cls.scale}MB")
             node.kill()
             blocks.rename(blocks.with_name("before"))
             blocks.mkdir()
-            subprocess.run(["mount", "-t", "tmpfs", "-o", "size=50m", "tmpfs", blocks], check=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={50 * cls.scale}m", "tmpfs", blocks], check=True)
             cls.addClassCleanup(subprocess.run, ["umount", "--lazy", blocks], check=True)
             subprocess.run(["cp", "-a", f"{blocks.with_name('before')}/.", blocks], check=True)
             node.boot()
-        cls.large = cls.nodes[3].add(os.urandom(120 * MB))
+        cls.large = cls.nodes[3].add(os.urandom(120 * MB * cls.scale))
 
     def setUp(self):
         super().setUp()
@@ -105,11 +105,20 @@ class SmallDisks(WithProvider):
         self.collect(max(self.own, key=used))
         stays(lambda: max(map(used, self.own)) < 2 * MB, "no disk fills again", 6)
 
-    def test_a_fetch_stops_at_the_quota(self):
-        self.check_stopped(self.start(self.own, "1MB"), "which exceeds the storage quota")
+
+class LargerDisks(OnDisks):
+    """Kubo reports progress twice a second, and a fast machine fills 50 MiB before the first report.  The default of
+    planner.keep_free covers what a report misses; here the space beyond StorageMax must do so."""
+
+    scale = 10
 
     def test_a_fetch_stops_at_the_room(self):
         self.check_stopped(self.start(self.own), "and the node has no room")
+
+
+class SmallDisks(OnDisks):
+    def test_a_fetch_stops_at_the_quota(self):
+        self.check_stopped(self.start(self.own, "1MB"), "which exceeds the storage quota")
 
     def test_a_list_stays_within_storage_max_and_goes_on_with_new_room(self):
         node = self.own[0]
@@ -284,6 +293,10 @@ class Placement(OnKubo):
         for _ in range(8):
             pin = add(p, os.urandom(100), "--replicas", "2", "--wait")
             self.assertNotIn(dead.id, str(self.get(pin["id"])["copies"]))
+
+
+class RemoteLargerDisks(LargerDisks):
+    remote = True
 
 
 class RemoteSmallDisks(SmallDisks):

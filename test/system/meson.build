@@ -138,6 +138,7 @@ foreach name, t : {
   'fetch_limits_collection': ['fetch_limits_test.py', ['Collections.test_a_failed_pin_keeps_its_blocks_until_a_collection_is_forced'], ['once']],
   'fetch_limits_remote': ['fetch_limits_test.py', ['RemoteCollections', 'RemotePlacement'], ['once', 'full']],
   'fetch_limits_disks': ['fetch_limits_test.py', ['SmallDisks', 'RemoteSmallDisks'], ['once', 'full']],
+  'fetch_limits_larger_disks': ['fetch_limits_test.py', ['LargerDisks', 'RemoteLargerDisks'], ['once', 'full']],
   'node_errors_uploads': ['node_errors_test.py', ['EachCommand.test_add', 'EachCommand.test_bad_input_is_the_clients_fault'], ['once']],
   'node_errors_commands': ['node_errors_test.py', ['EachCommand'], ['once', 'more']],
   'node_errors_repositories': ['node_errors_test.py', ['Repositories'], ['once', 'more']],
