@@ -44,6 +44,8 @@ class BackPressure(servers.Story):
         self.c.clock.step(0.1)
         for _ in range(200):
             if not (call := self.post(self.busy, **pin)).done():
+                self.c.clock.step(0.1)  # the call, or a planner, may only have waited for a short timer
+            if not call.done():
                 return call
             self.assertEqual(call.result().status, 202)
         raise AssertionError("no call was delayed")
