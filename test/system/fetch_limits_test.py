@@ -112,14 +112,14 @@ class LargerDisks(OnDisks):
 
     scale = 10
 
+    def test_a_fetch_stops_at_the_quota(self):
+        self.check_stopped(self.start(self.own, "1MB"), "which exceeds the storage quota")
+
     def test_a_fetch_stops_at_the_room(self):
         self.check_stopped(self.start(self.own), "and the node has no room")
 
 
 class SmallDisks(OnDisks):
-    def test_a_fetch_stops_at_the_quota(self):
-        self.check_stopped(self.start(self.own, "1MB"), "which exceeds the storage quota")
-
     def test_a_list_stays_within_storage_max_and_goes_on_with_new_room(self):
         node = self.own[0]
         p = self.start([node])
