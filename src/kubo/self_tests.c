@@ -17,7 +17,7 @@ static const struct row {
 	const char *name, *query;
 	enum input input;
 } rows[SELF_TESTS] = {
-	[TEST_BLOCK_PUT] = { .name = "block/put", .query = "pin=false", .input = FILE_BLOCK },
+	[TEST_BLOCK_PUT] = { .name = "block/put", .query = TEST_BLOCK_QUERY, .input = FILE_BLOCK },
 	[TEST_PIN_LS] = { .name = "pin/ls", .query = "type=direct&arg=", .input = OWN_PIN },
 	[TEST_PIN_ADD] = { .name = "pin/add",
 			   .query = "offline=true&recursive=false&arg=",
@@ -87,6 +87,18 @@ void self_test_command(struct buf *url, const struct kubo_op *op)
 	}
 }
 
+/* It is new each time, because Kubo may skip the write of a block that it has.  It is also JSON, for dag/put. */
+struct test_block self_test_block(uint64_t nonce)
+{
+	struct test_block block = { .cid = {
+					    .len = 4 + SHA512_DIGEST_LENGTH,
+					    .bytes = { 0x01, 0x55, 0x13, SHA512_DIGEST_LENGTH } } };
+
+	(void)snprintf(block.text, sizeof(block.text), "\"pinfold test %016" PRIx64 "\"", nonce);
+	SHA512((const uint8_t *)block.text, strlen(block.text), block.cid.bytes + 4);
+	return block;
+}
+
 /* A CAR whose only block is its root, and is raw. */
 static void add_car(struct buf *file, struct slice block)
 {
@@ -102,16 +114,14 @@ static void add_car(struct buf *file, struct slice block)
 	buf_add_slice(file, block);
 }
 
-/* The block is new each time, because Kubo may skip the write of one that it has.  It is also JSON, for dag/put. */
 void self_test_file(struct buf *file, const struct kubo_op *op)
 {
-	char block[40];
+	const struct test_block block = self_test_block(op->nonce);
 
-	(void)snprintf(block, sizeof(block), "\"pinfold test %016" PRIx64 "\"", op->nonce);
 	if (rows[op->test].input == FILE_BLOCK)
-		buf_add_str(file, block);
+		buf_add_str(file, block.text);
 	if (rows[op->test].input == FILE_CAR)
-		add_car(file, slice_str(block));
+		add_car(file, slice_str(block.text));
 	if (rows[op->test].input == FILE_RECORD) /* an IPNS record whose `data` is an empty map */
 		buf_add_str(file, "\x4a\x01\xa0");
 }

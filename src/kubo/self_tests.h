@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "kubo/kubo.h"
+#include "model/cid.h"
 
 /* Tests that are due together run in this order. */
 enum self_test {
@@ -52,6 +53,19 @@ bool self_test_doubts(enum kubo_outcome outcome, const char *text);
 
 /* Appends the command of an operation of the kind KUBO_SELF_TEST. */
 void self_test_command(struct buf *url, const struct kubo_op *op);
+
+/* The hash is named, because the node's Import settings could choose any.  Little content uses this one, so the prefix
+ * shows a test block in a listing. */
+#define TEST_BLOCK_QUERY  "pin=false&mhtype=sha2-512"
+#define TEST_BLOCK_PREFIX "bafkrgq"
+
+struct test_block {
+	char text[40];
+	struct cid cid; /* by block/put */
+};
+
+/* The block that the tests with this nonce write. */
+struct test_block self_test_block(uint64_t nonce);
 
 /* Appends the file that it sends, if any. */
 void self_test_file(struct buf *file, const struct kubo_op *op);

@@ -34,9 +34,10 @@ static void finish(struct batch *b, struct lane *lane)
 
 static void start(struct batch *b, struct lane *lane, struct batch_call *call)
 {
+	const char *type = call->content_type ? call->content_type : "application/octet-stream";
 	const struct kubo_request request = {
 		.command = call->command,
-		.content_type = call->body.len > 0 ? "application/octet-stream" : NULL,
+		.content_type = call->body.len > 0 ? type : NULL,
 		.idle_us = b->timeout_us,
 	};
 

@@ -7,8 +7,9 @@
 
 struct batch_call {
 	uint32_t peer;
-	const char *command; /* NULL: the call is left out, and fails */
-	struct slice body;   /* empty: none */
+	const char *command;      /* NULL: the call is left out, and fails */
+	struct slice body;        /* empty: none */
+	const char *content_type; /* of the body; NULL: plain bytes */
 
 	/* results */
 	struct err err;     /* its code is ERR_NONE after a success; see node_call_step() */

@@ -1,6 +1,7 @@
 #include "nodes/checkup.h"
 
 #include "nodes/gaps.h"
+#include "nodes/sharers.h"
 #include "nodes/verdicts.h"
 
 #define PROBES_US (10 * US_PER_S)
@@ -91,6 +92,30 @@ static bool check_setup(struct run *r, struct err *err)
 	return true;
 }
 
+/* node_findings_compare() replaces this result while there are sharers. */
+static bool check_block_store(struct run *r, enum checkup_scope scope, struct err *err)
+{
+	const struct node_findings *last;
+	struct node_findings *all;
+	size_t n;
+
+	if (!node_findings_list(&r->checkup->docs, r->mem, &all, &n, err))
+		return false;
+	last = node_findings_of(all, n, r->findings.peer);
+	if (last) {
+		r->findings.sharers = last->sharers;
+		r->findings.results[NODE_CHECK_BLOCK_STORE] = last->results[NODE_CHECK_BLOCK_STORE];
+	}
+	if (scope == CHECKUP_REPEAT && last &&
+	    last->results[NODE_CHECK_BLOCK_STORE].verdict == VERDICT_OK)
+		return true;
+	if (!sharers_find(&r->batch, r->up, r->n_up, &r->findings, r->mem, err))
+		return false;
+	if (r->findings.sharers.n > 0)
+		r->outcome = CHECKUP_UNSETTLED;
+	return true;
+}
+
 /* node_findings_compare() replaces this result while there are gaps. */
 static bool check_connections(struct run *r, struct err *err)
 {
@@ -131,7 +156,10 @@ bool checkup_run(const struct checkup *checkup, uint32_t peer, enum checkup_scop
 		return false;
 	if (r.at == r.n_up)
 		r.outcome = CHECKUP_UNREACHED;
-	else if (scope == CHECKUP_ALL && !check_setup(&r, err))
+	else if (scope != CHECKUP_CONNECTIONS && !check_setup(&r, err))
+		return false;
+	if (r.outcome != CHECKUP_UNREACHED && scope != CHECKUP_CONNECTIONS &&
+	    !check_block_store(&r, scope, err))
 		return false;
 	if (r.outcome != CHECKUP_UNREACHED &&
 	    (!check_connections(&r, err) || !node_findings_save(&checkup->docs, &r.findings, err)))

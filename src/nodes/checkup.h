@@ -24,7 +24,11 @@ struct checkup {
 	const atomic_bool *stopping; /* may be NULL */
 };
 
-enum checkup_scope { CHECKUP_CONNECTIONS, CHECKUP_ALL };
+enum checkup_scope {
+	CHECKUP_CONNECTIONS,
+	CHECKUP_REPEAT, /* as CHECKUP_ALL, but it writes no block if the block store has passed */
+	CHECKUP_ALL
+};
 
 enum checkup_outcome {
 	CHECKUP_UNREACHED, /* the node is down or is no member; nothing was stored */
@@ -32,6 +36,6 @@ enum checkup_outcome {
 	CHECKUP_SETTLED,
 };
 
-/* Blocks for up to 40 s. */
+/* Blocks for up to a minute. */
 bool checkup_run(const struct checkup *checkup, uint32_t peer, enum checkup_scope scope,
 		 enum checkup_outcome *outcome, struct err *err) MUST_CHECK;

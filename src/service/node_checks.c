@@ -42,6 +42,20 @@ bool node_findings_list(const struct documents *docs, struct arena *mem, struct 
 	return true;
 }
 
+bool node_sharer_read(const struct documents *docs, uint32_t peer, uint32_t *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct node_findings *own;
+	struct node_findings *all;
+	size_t n;
+
+	if (!node_findings_list(docs, mem, &all, &n, err))
+		return false;
+	own = node_findings_of(all, n, peer);
+	*out = own && own->sharers.n > 0 ? own->sharers.peers[0] : 0;
+	return true;
+}
+
 bool node_verdict_read(const struct documents *docs, uint32_t peer, enum node_check check,
 		       enum node_verdict *out, struct err *err)
 {

@@ -1,7 +1,7 @@
 /*
  * node_checks.h -- the results of checking how each Kubo node is set up (rule R19).
  *
- * Each node has one document, so every server shows the same results.  Two checks concern several
+ * Each node has one document, so every server shows the same results.  Three checks concern several
  * nodes: a document holds what was observed, and their results are derived when the documents are read.
  * nodes/checkup.h runs the checks.
  */
@@ -20,6 +20,7 @@ enum node_check {
 	NODE_CHECK_OWN_GC,       /* Kubo does not collect garbage by itself */
 	NODE_CHECK_VERSION,      /* its version has no known vulnerabilities */
 	NODE_CHECK_DISK,         /* Datastore.StorageMax fits on its disk */
+	NODE_CHECK_BLOCK_STORE,  /* no other node uses its block store */
 	NODE_CHECK_REACHABILITY, /* whether others can dial it; this and the rest never fail */
 	NODE_CHECK_PROVIDING,    /* whether it announces its content */
 	NODE_CHECK_FILESTORE,    /* whether its copies may depend on files outside its repository */
@@ -55,6 +56,17 @@ struct node_gap {
 	const char *reason;
 };
 
+#define SHARERS_MAX       8   /* that are recorded of one node */
+#define SHARERS_ASKED_MAX 256 /* nodes in one search; among more, each search asks others */
+
+struct sharers { /* the other nodes that use a node's block store */
+	uint32_t peers[SHARERS_MAX];
+	size_t n;
+};
+
+/* Adds a peer unless the list has it, or is full.  Pure. */
+void sharers_add(struct sharers *sharers, uint32_t peer);
+
 struct node_findings {
 	uint32_t peer;
 	int64_t checked_at; /* wall; 0: only other nodes have tried to connect to it */
@@ -63,6 +75,8 @@ struct node_findings {
 	struct node_gap *gaps;
 	size_t n_gaps;
 	bool relayed; /* copies cross its gaps through the server */
+	struct sharers
+		sharers; /* after a comparison, also those whose own checks have found this node */
 };
 
 /* The body of its document, which the caller releases.  Pure. */
@@ -77,6 +91,10 @@ void node_findings_compare(struct node_findings *all, size_t n, struct arena *me
 /* The findings of the members that have any, compared and sorted by peer.  Two reads of the store. */
 bool node_findings_list(const struct documents *docs, struct arena *mem, struct node_findings **out,
 			size_t *n, struct err *err) MUST_CHECK;
+
+/* One member that shares the peer's block store, by the stored findings; 0: none.  Two reads of the store. */
+bool node_sharer_read(const struct documents *docs, uint32_t peer, uint32_t *out,
+		      struct err *err) MUST_CHECK;
 
 /* The stored verdict of a check that concerns one node alone.  One read by key. */
 bool node_verdict_read(const struct documents *docs, uint32_t peer, enum node_check check,

@@ -16,6 +16,7 @@ const char *node_check_name(enum node_check check)
 		[NODE_CHECK_HASH_ON_READ] = "hash_on_read",
 		[NODE_CHECK_STORAGE_MAX] = "storage_max",
 		[NODE_CHECK_DISK] = "disk",
+		[NODE_CHECK_BLOCK_STORE] = "block_store",
 		[NODE_CHECK_OWN_GC] = "own_gc",
 		[NODE_CHECK_VERSION] = "version",
 		[NODE_CHECK_REACHABILITY] = "reachability",
@@ -38,6 +39,15 @@ const char *node_verdict_name(enum node_verdict verdict)
 
 	assert(verdict < NODE_VERDICTS);
 	return names[verdict];
+}
+
+void sharers_add(struct sharers *sharers, uint32_t peer)
+{
+	for (size_t i = 0; i < sharers->n; i++)
+		if (sharers->peers[i] == peer)
+			return;
+	if (sharers->n < SHARERS_MAX)
+		sharers->peers[sharers->n++] = peer;
 }
 
 /* ---- the codec ---- */
@@ -79,6 +89,11 @@ json_t *node_findings_encode(const struct node_findings *f)
 		set_text(gap, "reason", f->gaps[i].reason);
 		json_array_append_new(gaps, gap);
 	}
+	if (f->sharers.n > 0)
+		json_object_set_new(body, "sharers", json_array());
+	for (size_t i = 0; i < f->sharers.n; i++)
+		json_array_append_new(json_object_get(body, "sharers"),
+				      json_integer(f->sharers.peers[i]));
 	return body;
 }
 
@@ -106,6 +121,7 @@ struct node_findings node_findings_decode(uint32_t peer, const json_t *body, str
 {
 	const json_t *results = json_object_get(body, "results");
 	const json_t *gaps = json_object_get(body, "gaps");
+	const json_t *sharers = json_object_get(body, "sharers");
 	const int64_t checked_at = doc_int(body, "checked_at");
 	struct node_findings f = {
 		.peer = peer,
@@ -125,6 +141,12 @@ struct node_findings node_findings_decode(uint32_t peer, const json_t *body, str
 		if (other > 0 && other <= UINT32_MAX && reason)
 			f.gaps[f.n_gaps++] =
 				(struct node_gap){ .peer = (uint32_t)other, .reason = reason };
+	}
+	for (size_t i = 0; i < json_array_size(sharers); i++) {
+		const int64_t other = json_integer_value(json_array_get(sharers, i));
+
+		if (other > 0 && other <= UINT32_MAX && other != peer)
+			sharers_add(&f.sharers, (uint32_t)other);
 	}
 	return f;
 }
@@ -216,11 +238,52 @@ static struct node_result judge_odd_import(const struct node_findings *f,
 	};
 }
 
+/* Sharing is mutual, and ends when the other node is removed. */
+static void match_sharers(struct node_findings *f, struct node_findings *all, size_t n)
+{
+	const struct sharers found = f->sharers;
+
+	f->sharers.n = 0;
+	for (size_t i = 0; i < found.n; i++) {
+		const struct node_findings *other = node_findings_of(all, n, found.peers[i]);
+
+		if (!other)
+			continue;
+		sharers_add(&f->sharers, other->peer);
+		sharers_add(&all[other - all].sharers, f->peer);
+	}
+}
+
+static struct node_result judge_sharing(const struct node_findings *f, struct arena *mem)
+{
+	const char *peers = "";
+
+	for (size_t i = 0; i < f->sharers.n; i++)
+		peers = arena_printf(mem, "%s%s%" PRIu32, peers, i > 0 ? ", " : "",
+				     f->sharers.peers[i]);
+	return (struct node_result){
+		.verdict = VERDICT_FAILED,
+		.detail = arena_printf(
+			mem,
+			"Node %" PRIu32
+			" shares its block store with node%s %s. Their copies are one copy, and a "
+			"garbage collection on one deletes the content of the other.",
+			f->peer, f->sharers.n > 1 ? "s" : "", peers),
+		.remedy = "Give each node its own directory, bucket or prefix, with a copy of the "
+			  "blocks, and run `pinfold node check`. Never run `ipfs repo gc` on these "
+			  "nodes before that.",
+	};
+}
+
 void node_findings_compare(struct node_findings *all, size_t n, struct arena *mem)
 {
 	const struct node_findings *usual = usual_importer(all, n);
 
+	for (struct node_findings *f = all; f < all + n; f++)
+		match_sharers(f, all, n);
 	for (struct node_findings *f = all; f < all + n; f++) {
+		if (f->sharers.n > 0)
+			f->results[NODE_CHECK_BLOCK_STORE] = judge_sharing(f, mem);
 		drop_gaps_to_strangers(f, all, n);
 		if (f->n_gaps > 0)
 			f->results[NODE_CHECK_CONNECT] = judge_gaps(f, mem);

@@ -819,6 +819,7 @@ class Nodes(RealNodes):
     nodes_refuse_commands="commands",
     nodes_gateway_limited="gateway",
     nodes_own_gc="own_gc",
+    nodes_share_blocks="block_store",
 )
 class NodeRestarts(RealNodes):
     pass

@@ -5,7 +5,7 @@
         with node_faults.provoked(site, name): ...            # or provoke(site, name), then remedy(site, name)
 
 Both functions return once `peer check` has stored the new result.  Every fault is one of `site.second`,
-which is peer 2; `connect` is also one of peer 1.
+which is peer 2; `connect` and `block_store` are also faults of peer 1.
 """
 
 import contextlib
@@ -150,6 +150,23 @@ def disk(site, broken):
         site.second.ipfs(*site.check()["disk"]["remedy"].split("`")[1].split()[1:])
 
 
+def block_store(site, broken):
+    share_blocks(site.first, site.second, broken)
+
+
+def share_blocks(first, second, shares=True):
+    """Restarts the second node on the blocks of the first, as if both had one S3 bucket, or on its own again."""
+    theirs, own = (pathlib.Path(node.tool.dir, f"node{node.n}", "blocks") for node in (first, second))
+    second.kill()
+    if shares:
+        own.rename(own.with_name("own_blocks"))
+        own.symlink_to(theirs)
+    else:
+        own.unlink()
+        own.with_name("own_blocks").rename(own)
+    second.boot()
+
+
 def own_gc(site, broken):
     site.second.restart(*["--enable-gc"] * broken)
 
@@ -162,7 +179,7 @@ def version(site, broken):
 
 FAULTS = {"connect": connect, "identity": identity, "import": import_settings, "commands": commands,
           "gateway": gateway, "hash_on_read": hash_on_read, "storage_max": storage_max, "own_gc": own_gc,
-          "version": version, "disk": disk}
+          "version": version, "disk": disk, "block_store": block_store}
 
 
 def provoke(site, name):

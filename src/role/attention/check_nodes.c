@@ -282,6 +282,7 @@ bool check_node_setup(struct check_step *step, struct err *err)
 		[NODE_CHECK_OWN_GC] = ATTENTION_NODES_OWN_GC,
 		[NODE_CHECK_VERSION] = ATTENTION_NODES_OUTDATED,
 		[NODE_CHECK_DISK] = ATTENTION_NODES_DISK_TOO_SMALL,
+		[NODE_CHECK_BLOCK_STORE] = ATTENTION_NODES_SHARE_BLOCKS,
 	};
 	struct node_fault *faults;
 	size_t n;

@@ -25,6 +25,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.one = "The store is read-only, so every change is refused.",
 		.command = "pinfold store check",
 	},
+	[ATTENTION_NODES_SHARE_BLOCKS] = {
+		.name = "nodes_share_blocks",
+		.severity = SEVERITY_CRITICAL,
+		.one = "node shares its block store with another node. Pinfold collects no garbage on it.",
+		.many = "nodes share a block store. Pinfold collects no garbage on them.",
+		.command = "pinfold node check",
+	},
 	[ATTENTION_CERTIFICATES_EXPIRED] = {
 		.name = "certificates_expired",
 		.severity = SEVERITY_CRITICAL,

@@ -9,6 +9,7 @@ void check_schedule_see(struct check_schedule *s, bool up, unsigned clones, int6
 	if (up && (!s->up || clones != s->clones)) {
 		s->all_at = s->connections_at = now_us + SETTLE_US;
 		s->misses = 0;
+		s->repeats_until = 0;
 	}
 	s->up = up;
 	s->clones = clones;
@@ -16,10 +17,12 @@ void check_schedule_see(struct check_schedule *s, bool up, unsigned clones, int6
 
 int64_t check_schedule_next(const struct check_schedule *s, bool alone, enum checkup_scope *scope)
 {
-	*scope = alone || s->all_at <= s->connections_at ? CHECKUP_ALL : CHECKUP_CONNECTIONS;
+	const enum checkup_scope all = s->all_at < s->repeats_until ? CHECKUP_REPEAT : CHECKUP_ALL;
+
+	*scope = alone || s->all_at <= s->connections_at ? all : CHECKUP_CONNECTIONS;
 	if (!s->up)
 		return INT64_MAX;
-	return *scope == CHECKUP_ALL ? s->all_at : s->connections_at;
+	return *scope == CHECKUP_CONNECTIONS ? s->connections_at : s->all_at;
 }
 
 static int64_t paced(int64_t interval_us, size_t n_nodes)
@@ -35,11 +38,13 @@ void check_schedule_done(struct check_schedule *s, enum checkup_scope scope,
 						.max = 10 * US_PER_MIN,
 						.factor = 2 };
 
-	if (scope == CHECKUP_ALL && outcome == CHECKUP_UNREACHED) {
+	if (scope != CHECKUP_CONNECTIONS && outcome == CHECKUP_UNREACHED) {
 		s->all_at = s->connections_at = now_us + backoff_delay(retries, s->misses++);
 		return;
 	}
-	if (scope == CHECKUP_ALL) {
+	if (scope == CHECKUP_ALL)
+		s->repeats_until = now_us + CHECK_DAILY_US;
+	if (scope != CHECKUP_CONNECTIONS) {
 		s->misses = 0;
 		s->all_at =
 			now_us + (outcome == CHECKUP_SETTLED ? CHECK_DAILY_US

@@ -14,6 +14,7 @@ struct check_schedule { /* zeroed at first */
 	unsigned clones;
 	unsigned misses; /* checks in a row that have not reached the node */
 	int64_t all_at, connections_at;
+	int64_t repeats_until; /* an earlier check of all is a CHECKUP_REPEAT */
 };
 
 /* Takes the node's state.  All checks become due when it comes up, or a clone of it comes or goes. */

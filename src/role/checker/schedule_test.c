@@ -46,7 +46,7 @@ static void faults_and_misses_are_checked_sooner_and_many_nodes_later(void **sta
 	check_schedule_done(&s, CHECKUP_ALL, CHECKUP_UNREACHED, 2, NOW);
 	assert_next(&s, false, CHECKUP_ALL, 4 * US_PER_S);
 	check_schedule_done(&s, CHECKUP_ALL, CHECKUP_UNSETTLED, 200, NOW);
-	assert_next(&s, true, CHECKUP_ALL, 20 * CHECK_UNSETTLED_US);
+	assert_next(&s, true, CHECKUP_REPEAT, 20 * CHECK_UNSETTLED_US);
 	assert_next(&s, false, CHECKUP_CONNECTIONS, 20 * CHECK_CONNECT_US);
 }
 

@@ -74,6 +74,7 @@ bool v1_gc_peer(struct call *c, struct err *err)
 	const struct api_options *o = &c->api->options;
 	struct peer_row *row;
 	bool force = false;
+	uint32_t sharer;
 
 	if (!v1_read_flag(c, "force", &force))
 		return true;
@@ -83,6 +84,16 @@ bool v1_gc_peer(struct call *c, struct err *err)
 		return true;
 	if (!o->nodes)
 		return reply_error(c, API_UNAVAILABLE, "this server does not manage Kubo nodes");
+	if (!node_sharer_read(&(struct documents){ .store = o->store, .clock = o->clock },
+			      row->peer_no, &sharer, err))
+		return false;
+	if (sharer > 0)
+		return reply_error(c, API_CONFLICT,
+				   arena_printf(c->mem,
+						"Node %u shares its block store with node %u, "
+						"whose content a collection would delete. Separate "
+						"them, and run `pinfold node check`.",
+						row->peer_no, sharer));
 	switch (nodes_collect(o->nodes, row->peer_no, force)) {
 	case WORKER_GC_ORDERED:
 		order_log(c, "gc", arena_printf(c->mem, "%u", row->peer_no), "",
