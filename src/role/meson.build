@@ -55,6 +55,7 @@ role = declare_dependency(
     'worker/read_queue.c',
     'worker/repair.c',
     'worker/scrub.c',
+    'worker/sharing.c',
     'worker/sources.c',
     'worker/space.c',
     'worker/resolve.c',

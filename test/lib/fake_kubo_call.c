@@ -338,7 +338,7 @@ static void run_stat(struct call *call, int64_t now_us)
 	answer_ok(call, now_us);
 }
 
-static void run_export(struct call *call, int64_t now_us)
+static void export_content(struct call *call, int64_t now_us)
 {
 	struct item *item = fake_node_block(node_of(call), call->op.cid);
 	const uint64_t size =
@@ -371,6 +371,20 @@ static void run_export(struct call *call, int64_t now_us)
 		answer_ok(call, now_us + (call->op.bytes_per_s ? (int64_t)(size * US_PER_S /
 									   call->op.bytes_per_s)
 							       : 0));
+	}
+}
+
+static void run_export(struct call *call, int64_t now_us)
+{
+	unsigned *shared = &node_of(call)->knobs.shared_blocks;
+
+	if (!slice_starts_with(slice_str(call->op.cid), TEST_BLOCK_PREFIX)) {
+		export_content(call, now_us);
+	} else if (*shared > 0) {
+		--*shared;
+		answer_ok(call, now_us);
+	} else {
+		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
 	}
 }
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "kubo/self_tests.h"
 
 #define HEADERS                                                               \
 	"Access-Control-Allow-Headers: X-Stream-Output, X-Chunked-Output\r\n" \
@@ -336,11 +337,13 @@ static void stat(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *o
 	}
 }
 
-/* Every block is intact. */
-static void dag_export(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED,
-		       struct buf *out)
+/* It has every block intact, but for the test blocks of other nodes. */
+static void dag_export(struct fake_rpc *rpc UNUSED, struct fake_answer *answer, struct buf *out)
 {
-	answer_json(out, "a CAR\n");
+	if (slice_starts_with(slice_str(answer->cid), TEST_BLOCK_PREFIX))
+		answer_failure(out, "block was not found locally (offline)");
+	else
+		answer_json(out, "a CAR\n");
 }
 
 static void block_put(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED,

@@ -19,6 +19,7 @@ SAYS = {
     "hash_on_read": ("corrupt block", "Datastore.HashOnRead true"),
     "storage_max": ("10 GB", "Datastore.StorageMax"),
     "disk": ("its disk can hold only", "Datastore.StorageMax"),
+    "block_store": ("shares its block store with node 1", "its own directory"),
     "own_gc": ("collects garbage", "--enable-gc"),
     "version": ("Kubo 0.42.", "0.43"),
 }
@@ -71,7 +72,7 @@ class Checks(Site):
 class Restarts(Site):
     def test_faults_that_need_a_restart(self):
         self.assertEqual(set(SAYS), set(node_faults.FAULTS))
-        for name in ("connect", "commands", "gateway", "own_gc"):
+        for name in ("connect", "commands", "gateway", "own_gc", "block_store"):
             with self.subTest(name):
                 self.assert_found_and_remedied(name)
 
@@ -109,6 +110,52 @@ class Restarts(Site):
         self.assertEqual({found["hash_on_read"], found["import"]}, {"not_checked"})
 
 
+class SharedBlocks(servers.Story):
+    def setUp(self):
+        self.home = self.dir / self._testMethodName[:40]
+        kubos = servers.Kubos(self.home, 2)
+        self.addCleanup(kubos.stop)
+        self.first, self.second = self.nodes = kubos.nodes
+
+    def serve(self):
+        """The second node has a remote worker."""
+        p = servers.Pinfold(self.home, [self.first.url]).start()
+        self.addCleanup(p.stop)
+        until(p.peers, "the first node is peer 1")
+        worker = Worker(self.home / "worker", [p.url], p.owner_key("ops", "worker"), [self.second.url])
+        self.addCleanup(worker.start().stop)
+        until(lambda: all(results(p, node).get("block_store") for node in self.nodes), "both nodes are checked")
+        return p
+
+    def test_no_collection_runs_until_a_check_is_clean(self):
+        node_faults.share_blocks(self.first, self.second)
+        cid = self.second.add(b"of the second node")
+        p = self.serve()
+        until(lambda: all("block_store" in failed(p, node) for node in self.nodes), "both nodes are named")
+        self.assertIn("share a block store", until(lambda: p.cli("status", "--check", code=None).returncode and
+                                                   p.cli("status").stdout, "it is critical"))
+        self.second.kill()
+        p.cli("node", "check", self.first.id, code=1)
+        self.assertIn("shares its block store with node 2", p.cli("node", "gc", self.first.id, code=1).stderr)
+        self.assertTrue(self.first.has(cid))
+
+        node_faults.share_blocks(self.first, self.second, shares=False)
+        until(lambda: p.cli("node", "check", code=1) and not any("block_store" in failed(p, n) for n in self.nodes),
+              "a check is clean")
+        p.cli("node", "gc", self.first.id, "--wait")
+        self.assertFalse(self.first.has(cid))
+
+    def test_a_collection_finds_what_has_changed_since_the_last_check(self):
+        p = self.serve()
+        theirs, own = (pathlib.Path(node.tool.dir, f"node{node.n}", "blocks") for node in self.nodes)
+        own.rename(own.with_name("own_blocks"))  # without a restart, which would cause a check
+        own.symlink_to(theirs)
+        cids = [node.add(f"of node {node.n}".encode()) for node in self.nodes]
+        for node in self.nodes:
+            self.assertIn("shares its block store", p.cli("node", "gc", node.id, "--wait", code=1).stderr)
+        self.assertEqual([self.first.has(cid) for cid in cids], [True, True])
+
+
 class Crossings(servers.Story):
     @classmethod
     def setUpClass(cls):
@@ -141,7 +188,7 @@ class Crossings(servers.Story):
         until(lambda: results(p, self.nodes[0]), "it is checked")
         p.cli("peer", "check", self.nodes[0].id)
         checked = {name for name, check in results(p, self.nodes[0]).items() if check["result"] != "not_checked"}
-        self.assertEqual(checked, {"connect", "identity"})
+        self.assertEqual(checked - {"block_store"}, {"connect", "identity"})
 
 
 if __name__ == "__main__":

@@ -177,6 +177,7 @@ static bool report(struct cluster *cluster, const struct peer_report *node, stru
 	*out = (struct peer_reply){ (unsigned)reply->number, reply->epoch, reply->version,
 				    reply->outdated };
 	if (node->peers_mem) {
+		out->sharer = reply->sharer;
 		out->peers = arena_new_array(node->peers_mem, uint32_t, reply->n_peers);
 		for (; out->n_peers < reply->n_peers; out->n_peers++)
 			out->peers[out->n_peers] = reply->peers[out->n_peers];

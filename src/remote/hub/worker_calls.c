@@ -245,6 +245,7 @@ static bool call_report(struct worker_call *call, struct err *err)
 	out->number = reply.max_fetches;
 	out->peers = reply.peers;
 	out->n_peers = reply.n_peers;
+	out->sharer = reply.sharer;
 	if (in->wants_scrub)
 		out->scrub = grpc_text(scrub_state_text(&reply.scrub, call->mem), call->mem);
 	if (!in->claim)

@@ -79,6 +79,8 @@ static bool update_documents(struct coordinator *c, const struct peer_report *re
 {
 	const struct documents docs = { c->store, c->clock };
 
+	if (report->peers_mem && !node_sharer_read(&docs, report->peer_no, &reply->sharer, err))
+		return false;
 	return (!report->wants_scrub ||
 		scrub_state_load(&docs, report->peer_no, &reply->scrub, err)) &&
 	       (!report->scrub || scrub_state_save(&docs, report->peer_no, report->scrub, err)) &&

@@ -14,6 +14,7 @@
 #include "bus/bus.h"
 #include "service/allowance.h"
 #include "service/leftovers.h"
+#include "service/node_checks.h"
 #include "service/peers.h"
 #include "service/scrub_state.h"
 #include "store/store.h"
@@ -70,6 +71,8 @@ struct peer_reply {
 	uint32_t *
 		peers; /* the other ones that are alive; none from a server of an earlier release */
 	size_t n_peers;
+	uint32_t
+		sharer; /* with those: a node that shares its block store, by `node check`; 0: none */
 };
 
 /* Stores the state of a node. */

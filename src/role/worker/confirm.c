@@ -177,6 +177,7 @@ static void take_reply(struct node *node, const struct bus_msg *msg)
 
 	if (task && msg->confirm.token == CONFIRM_UNASKED && msg->confirm.check == CONFIRM_PIN)
 		task_tell(node, task, EVENT(IMPORTED));
+	sharing_take_reply(node, msg);
 	if (sources_take_reply(node, msg) || !c || c->token != msg->confirm.token)
 		return;
 	if (msg->confirm.kind == CONFIRM_PRESENT)

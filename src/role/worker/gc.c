@@ -116,6 +116,7 @@ static void compare_first(struct node *node)
 	node->gc.until = node_mono_us(node) + COMPARING_MAX_US;
 	node->gc.compared_at = 0;
 	node->compare_at = 0;
+	sharing_begin(node);
 }
 
 /* With a count that is too low, a collection would delete the blocks of a lost pin. */
@@ -141,6 +142,8 @@ static bool has_compared(const struct node *node)
 {
 	if (node->gc.compared_at == 0 || node->counts.rescue > 0 ||
 	    atomic_load(&node->gc.loans) > 0)
+		return false;
+	if (node->sharing.phase != SHARING_DONE)
 		return false;
 	if (node->counts.untried > 0 || node->syncing) /* the store may have more of them */
 		return false;
@@ -196,7 +199,12 @@ static void step_comparing(struct node *node, int64_t *due_us)
 	int64_t now = node_mono_us(node);
 	int64_t tried_at = node->gc.compared_at + node->worker->policy.stall_us;
 
-	if (has_compared(node)) {
+	if (node->sharing.phase == SHARING_DONE && node->sharing.sharer > 0) {
+		give_up(node, arena_printf(node->worker->mem,
+					   "it shares its block store with node %u, whose content "
+					   "it would delete; run `pinfold node check`",
+					   node->sharing.sharer));
+	} else if (has_compared(node)) {
 		drain(node);
 		sooner(due_us, now);
 	} else if (node->gc.until <= now && node->counts.untried > 0 && node->disk_full) {
@@ -323,8 +331,9 @@ bool gc_done(struct node *node, const struct kubo_done *done, struct err *err)
 		after_failure(node, done);
 		return true;
 	}
-	node->gc.runs++;
 	node->gc.removed += done->collected;
+	if (node->gc.runs++ == 0 && node->gc.removed >= node->sharing.n_blocks)
+		node->gc.removed -= node->sharing.n_blocks; /* its own test blocks */
 	protect_collected(node);
 	space_collected(node);
 	repair_reconsider(node);

@@ -70,6 +70,7 @@ static void drop_work(struct node *node)
 	node->gc.phase = GC_NONE;
 	node->gc.is_postponed = false;
 	node->protection.op = 0;
+	node->sharing = (struct sharing){ 0 };
 	protect_reset(node);
 	node->syncing = node->subscribed = false;
 	node->faults = (struct node_faults){ 0 };
@@ -363,7 +364,10 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.collected = node->collected,
 		.leftovers = node->leftovers,
 		.n_leftovers = node->n_leftovers,
-		.peers_mem = sources_need_peers(node->sources) ? w->mem : NULL,
+		.peers_mem =
+			sources_need_peers(node->sources) || node->sharing.phase == SHARING_LISTING
+				? w->mem
+				: NULL,
 	};
 	if (!cluster_report(w->options.cluster, &report, &reply, err))
 		return false;
@@ -390,8 +394,9 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 	}
 	node->scrub.loaded = true;
 	node->scrub.changed = false;
-	if (report.peers_mem)
+	if (sources_need_peers(node->sources))
 		sources_set_peers(node->sources, reply.peers, reply.n_peers);
+	sharing_take_peers(node, &reply);
 	space_clear_leftovers(node);
 	node->max_fetches = reply.max_fetches;
 	node->news = false;
@@ -466,6 +471,8 @@ bool node_answered(struct node *node, const struct kubo_done *done, struct err *
 		protect_done(node, done);
 	else if (done->id == node->empty_block_op)
 		node->empty_block_op = 0;
+	else if (done->id == node->sharing.op)
+		return sharing_written(node, done, err);
 	else if (done->kind == KUBO_REPO_VERIFY)
 		repair_dropped(node, done);
 	else if (done->kind == KUBO_SELF_TEST)

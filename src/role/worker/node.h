@@ -26,6 +26,7 @@
 #include "role/worker/protect.h"
 #include "role/worker/resolve.h"
 #include "role/worker/scrub.h"
+#include "role/worker/sharing.h"
 #include "role/worker/task.h"
 #include "role/worker/worker.h"
 
@@ -188,6 +189,7 @@ struct node {
 	struct fault_questions questions;
 	struct node_limits limits;
 	struct protection protection;
+	struct sharing sharing;
 	struct node_collection gc;
 	struct task_counts counts;
 

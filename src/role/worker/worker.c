@@ -423,6 +423,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(gc_step(node, due_us, &why), &ok, err, &why);
 	expect(node_watch(node, due_us, &why), &ok, err, &why);
 	expect(confirm_step(node, due_us, &why), &ok, err, &why);
+	expect(sharing_step(node, due_us, &why), &ok, err, &why);
 	expect(direct_pins_step(node, &why), &ok, err, &why);
 	expect(node_carry(node, &why), &ok, err, &why);
 	expect(measure_step(node, &why), &ok, err, &why);

@@ -196,6 +196,50 @@ static void a_collection_that_cannot_compare_is_given_up(void **state UNUSED)
 	assert_int_equal(fake_kubo_seen(r->fake, 1)->calls[KUBO_REPO_GC], 1);
 }
 
+static void a_collection_needs_two_blocks_to_find_a_shared_store(void **state UNUSED)
+{
+	static const struct {
+		struct fake_kubo_knobs own, other;
+		bool collects;
+	} cases[] = {
+		{ .other = { .shared_blocks = 2 }, .collects = false },
+		{ .other = { .shared_blocks = 1 }, .collects = true },
+		{ .other = { .hang = true }, .collects = true },
+		{ .own = { .broken = "block/put" }, .collects = true },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 3 });
+
+		*fake_kubo_knobs(r->fake, 0) = cases[i].own;
+		*fake_kubo_knobs(r->fake, 2) = cases[i].other;
+		assert_int_equal(worker_order_gc(r->worker, PEER, true), WORKER_GC_ORDERED);
+		roles_run(r, US_PER_MIN);
+		assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_GC],
+				 cases[i].collects);
+	}
+}
+
+static void a_known_sharer_prevents_a_collection_while_it_is_down(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+	const struct documents docs = { .store = r->store, .clock = &r->clock };
+	struct node_findings own = { .peer = PEER, .checked_at = 1 }, other = own;
+	struct err err;
+
+	other.peer = r->worker->nodes[1]->peer_no;
+	sharers_add(&other.sharers, PEER);
+	assert_true(node_findings_save(&docs, &own, &err) &&
+		    node_findings_save(&docs, &other, &err));
+	fake_kubo_knobs(r->fake, 1)->hang = true;
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(worker_order_gc(r->worker, PEER, true), WORKER_GC_ORDERED);
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_REPO_GC], 0);
+	assert_non_null(
+		strstr(r->worker->nodes[0]->gc.error, "shares its block store with node 2"));
+}
+
 /* It may have read the list before the pin went. */
 static void a_comparison_that_ran_already_is_not_enough_for_a_collection(void **state UNUSED)
 {
@@ -715,6 +759,8 @@ int main(void)
 		cmocka_unit_test(a_collection_waits_for_the_losses_that_an_earlier_worker_found),
 		cmocka_unit_test(a_full_disk_is_no_try_of_a_lost_pin),
 		cmocka_unit_test(a_collection_that_cannot_compare_is_given_up),
+		cmocka_unit_test(a_collection_needs_two_blocks_to_find_a_shared_store),
+		cmocka_unit_test(a_known_sharer_prevents_a_collection_while_it_is_down),
 		cmocka_unit_test(a_comparison_that_ran_already_is_not_enough_for_a_collection),
 		cmocka_unit_test(one_node_collects_at_a_time),
 		cmocka_unit_test(the_others_collect_while_a_node_that_drained_is_lost),
