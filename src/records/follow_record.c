@@ -225,6 +225,8 @@ static const struct field domain_fields[] = {
 	FIELD("name", field_ipns_name, name, NULL, REQUIRED),
 	FIELD("verified_at", field_int, verified_at, NULL, TIME_RANGE),
 	FIELD("was_verified", field_flag, was_verified, NULL),
+	FIELD("misses", field_int, misses, NULL, TIME_RANGE),
+	FIELD("missing_since", field_int, missing_since, NULL, TIME_RANGE),
 	FIELD("error", field_text, error, NULL),
 	{ NULL },
 };

@@ -47,6 +47,8 @@ struct site_domain {
 	struct ipns_name name;
 	int64_t verified_at; /* since when its DNSLink record names the site; 0: it does not */
 	bool was_verified;
+	int64_t misses,
+		missing_since; /* checks of a verified domain that have found no record, and the first one */
 	const char *error; /* of the last check, or "" */
 };
 

@@ -130,7 +130,9 @@ class Rules(Publishing):
         self.assertEqual(self.get("a", f"/tls-check?domain={site['name']}.ipns.gw.test").status, 403)
         self.dns.down = True
         self.assertEqual(check(0), (200, 200))
-        self.dns.down, link = False, self.dns.links.pop(host)
+        self.dns.down, self.dns.fails = False, True
+        self.assertEqual(check(0), (200, 200))
+        self.dns.fails, link, self.dns.links[host] = False, self.dns.links[host], "/ipns/other.example"
         self.assertEqual((check(1), self.shown()["status"]), ((404, 404), "unserved"))
         self.dns.links[host] = link
         self.assertEqual(check(0), (200, 200))

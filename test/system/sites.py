@@ -16,6 +16,7 @@ class Dns:
 
     def __init__(self, cleanup):
         outer, self.links, self.down = self, {}, False
+        self.fails = False  # with SERVFAIL
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_POST(self):
@@ -39,10 +40,11 @@ class Dns:
         while query[at]:
             labels.append(query[at + 1 : at + 1 + query[at]].decode())
             at += 1 + query[at]
-        link = self.links.get(".".join(labels[1:]))
+        link = not self.fails and self.links.get(".".join(labels[1:]))
         text = f"dnslink={link}".encode()
         record = struct.pack("!HHHIHB", 0xC00C, 16, 1, 0, len(text) + 1, len(text)) + text if link else b""
-        return query[:2] + struct.pack("!5H", 0x8180, 1, bool(link), 0, 0) + query[12 : at + 5] + record
+        header = struct.pack("!5H", 0x8180 | 2 * self.fails, 1, bool(link), 0, 0)
+        return query[:2] + header + query[12 : at + 5] + record
 
 
 def start_dht(directory, count, cleanup):

@@ -249,7 +249,7 @@ static bool read_dnslink(void *resolver, const struct ipns_name *domain,
 			break;
 		}
 		if (strstr(why.text, "could not find a TXT record")) {
-			*out = DNSLINK_OTHER;
+			*out = DNSLINK_NONE;
 			*error = arena_printf(mem, "_dnslink.%s has no TXT record", domain->text);
 		} else if (strstr(why.text, "more than one")) {
 			*error = "it has more than one dnslink record";

@@ -4,6 +4,8 @@
 #include <inttypes.h>
 
 #define NEW_DOMAIN_CHECK_US US_PER_MIN
+#define MISSING_US          US_PER_H
+#define MISSES_MIN          6 /* so that downtime or a jump of the clock does not make up that hour */
 
 /* ---- what the owner does ---- */
 
@@ -138,13 +140,20 @@ void site_see_dnslink(struct site *site, const char *name, enum dnslink found, c
 {
 	const struct site_domain *known = site_find_domain(site, name);
 	struct site_domain *domain;
+	bool is_gone;
 
 	if (!known)
 		return;
 	domain = &site->domains[known - site->domains];
 	domain->error = error;
-	if (found == DNSLINK_OTHER)
+	if (found == DNSLINK_NONE && domain->verified_at != 0 && domain->misses++ == 0)
+		domain->missing_since = now_us;
+	is_gone = found == DNSLINK_NONE && domain->misses >= MISSES_MIN &&
+		  now_us - domain->missing_since >= MISSING_US;
+	if (found == DNSLINK_OTHER || is_gone)
 		domain->verified_at = 0;
+	if (found == DNSLINK_OURS || domain->verified_at == 0)
+		domain->misses = domain->missing_since = 0;
 	if (found == DNSLINK_OURS && domain->verified_at == 0)
 		domain->verified_at = now_us;
 	domain->was_verified |= found == DNSLINK_OURS;

@@ -54,11 +54,13 @@ int64_t site_check_interval(const struct follow *f, int64_t now_us);
 
 enum dnslink {
 	DNSLINK_UNKNOWN /* the lookup has failed */,
-	DNSLINK_OTHER /* or none */,
+	DNSLINK_NONE /* or the DNS server has failed, which Kubo may report alike */,
+	DNSLINK_OTHER,
 	DNSLINK_OURS
 };
 
-/* Takes in the check of a domain.  A failed lookup neither proves nor ends a claim. */
+/* Takes in the check of a domain.  A failed lookup neither proves nor ends a claim, and a missing record ends it after an
+ * hour of checks. */
 void site_see_dnslink(struct site *site, const char *name, enum dnslink found, const char *error,
 		      int64_t now_us);
 

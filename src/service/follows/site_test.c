@@ -168,6 +168,30 @@ static void only_an_answer_changes_the_claim_of_a_domain(void **state UNUSED)
 	}
 }
 
+static bool stays_verified(struct site *site, enum dnslink found, int checks, int64_t every_us,
+			   int64_t *now_us)
+{
+	while (checks-- > 0)
+		site_see_dnslink(site, "a.example", found, "", *now_us += every_us);
+	return site->domains[0].verified_at != 0;
+}
+
+static void a_missing_record_ends_a_claim_after_an_hour_of_checks(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct site *site = &site_after("A", mem)->site;
+	int64_t now_us = NOW;
+
+	site_set_domains(site, &(struct ipns_name){ .text = "a.example" }, 1);
+	assert_true(stays_verified(site, DNSLINK_OURS, 1, 1, &now_us));
+	assert_true(stays_verified(site, DNSLINK_NONE, 60, US_PER_MIN, &now_us));
+	assert_true(stays_verified(site, DNSLINK_OURS, 1, 1, &now_us));
+	assert_true(stays_verified(site, DNSLINK_NONE, 2, 30 * US_PER_DAY, &now_us));
+	assert_true(stays_verified(site, DNSLINK_OURS, 1, 1, &now_us));
+	assert_true(stays_verified(site, DNSLINK_NONE, 6, 10 * US_PER_MIN, &now_us));
+	assert_false(stays_verified(site, DNSLINK_NONE, 1, 10 * US_PER_MIN, &now_us));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -177,6 +201,7 @@ int main(void)
 		cmocka_unit_test(the_sequence_is_above_the_stored_one_the_seen_one_and_the_time),
 		cmocka_unit_test(a_restored_store_signs_nothing_by_itself),
 		cmocka_unit_test(only_an_answer_changes_the_claim_of_a_domain),
+		cmocka_unit_test(a_missing_record_ends_a_claim_after_an_hour_of_checks),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
