@@ -41,7 +41,7 @@ void attention_offer(struct server *s, const struct owner_bounds *bounds, struct
 		.has_own_worker = s->worker != NULL,
 		.has_offsite = api_has_offsite(api),
 		.has_backup_key = api->has_backup_key,
-		.needs_backups = s->config->store.kind == STORE_ROCKSDB,
+		.store_dir = api->store_dir,
 		.gateway_url_problem = config_gateway_url_problem(s->config, s->mem),
 		.gateway_serves_stored = *s->config->gateway.listen && api->gateway.serves_stored,
 		.held_back = api->orders.held_back,

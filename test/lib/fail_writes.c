@@ -6,7 +6,7 @@
  * fail with EIO if it holds "sync"; if it holds "sync PATH", of that file or directory alone.
  * readdir() fails with EIO if it holds "list", and openat() with EMFILE if it holds "files"; open()
  * goes on, so that does not reach RocksDB.  If it holds "read", nothing that RocksDB reads from a
- * table can be: it calls the pread() of 32-bit offsets, and we another.
+ * table can be: it calls the pread() of 32-bit offsets, and we another.  If it holds "low", statvfs() finds a disk 99 % full.
  *
  * Where there is a FIFO "FILE.gate", RocksDB's open() of FILE waits until somebody has opened the
  * FIFO for writing and closed it again.  We call another open().
@@ -20,6 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -76,6 +77,20 @@ static int refuse(int error)
 {
 	errno = error;
 	return -1;
+}
+
+int statvfs(const char *path, struct statvfs *disk)
+{
+	const int fd = (int)syscall(SYS_openat, AT_FDCWD, path, O_PATH | O_CLOEXEC);
+	const int result = fd < 0 ? -1 : fstatvfs(fd, disk);
+
+	if (fd >= 0)
+		syscall(SYS_close, fd);
+	if (is_told("low"))
+		*disk = (struct statvfs){
+			.f_frsize = 1 << 20, .f_blocks = 10000, .f_bfree = 100, .f_bavail = 100
+		};
+	return result;
 }
 
 ssize_t write(int fd, const void *bytes, size_t n)

@@ -94,6 +94,22 @@ class Content(Installation):
         self.assertEqual(items(p)["pins_short_of_nodes"]["count"], 1)
         p.cli("peer", "add", self.fake("--id", peer_id("node 2")).url)
 
+    def pins_unplaced(self):
+        p = self.serve(planner_peers_refresh="1ms")
+        zoned, greedy = p.owner_key("zoned"), p.owner_key("greedy")
+        p.cli("owner", "set", "zoned", "--zone", "nowhere")
+        p.cli("node", "pause", "1")
+        by_default, asked = p.pin(cid_of("by default"), zoned), p.pin(cid_of("asked"), greedy, zones=["nowhere"])
+        p.pin(cid_of("waits"))
+        stays(lambda: "pins_unplaced" not in items(p), "a short wait is no item", 1)
+        self.set_clock_ahead(6 * 60)
+        yield "Every suitable node is paused"
+        self.assertEqual(self.item["count"], 2)  # a tenant cannot cause a warning
+        self.assertIn("No node is in its zones", json.dumps(items(p, zoned)["pins_unplaced"]))
+        p.unpin(by_default, zoned)
+        p.unpin(asked, greedy)
+        p.cli("node", "resume", "1")
+
     def pins_unchecked(self):
         p = self.serve()
         pin = self.pin("odd")
@@ -132,14 +148,25 @@ class Content(Installation):
 
 @scenarios
 class Service(Installation):
-    def store_read_only(self):
+    def serve_on_failing_disk(self):
+        """Returns the server, and the switch of test/lib/fail_writes.c."""
         switch = self.dir / "disk"
 
         def with_failing_disk(p):  # the log passes through a pipe, which the full disk spares
             preload = [f"LD_PRELOAD={FAIL_WRITES}", f"PINFOLD_FAIL_WRITES={switch}"]
             p.command = ["bash", "-c", 'exec 2> >(cat); exec env "$@"', "bash", *preload, *p.command]
 
-        p = self.serve(prepare=with_failing_disk)
+        return self.serve(prepare=with_failing_disk), switch
+
+    def store_disk_low(self):
+        _, switch = self.serve_on_failing_disk()
+        switch.write_text("low")
+        yield "It is 99% full, and has 100"
+        switch.unlink()
+        self.as_printed()
+
+    def store_read_only(self):
+        p, switch = self.serve_on_failing_disk()
         switch.write_text("full")
         until(lambda: p.ask("POST", "/v1/pins", {"cid": cid_of("refused")}).status == 507, "a write is refused")
         yield "No space left"

@@ -29,7 +29,7 @@ struct attention_options { /* what they point to outlives the list */
 	uint64_t keep_free_bytes;
 	struct owner_bounds bounds; /* of owners that have none of their own */
 	int32_t rf_min;             /* likewise */
-	bool needs_backups;         /* the store is embedded and on disk */
+	const char *store_dir;      /* of an embedded store on disk; otherwise NULL */
 	bool has_own_worker;
 	bool has_offsite, has_backup_key;
 	const char *gateway_url_problem; /* NULL: none */

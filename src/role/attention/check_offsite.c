@@ -56,7 +56,7 @@ bool check_offsite(struct check_step *step, struct err *err)
 	if (!step->options->has_offsite)
 		return check_turned_off(step, &status, err);
 	add_count(step, ATTENTION_OFFSITE_NO_BACKUP,
-		  step->options->needs_backups && !step->options->has_backup_key, NULL);
+		  step->options->store_dir && !step->options->has_backup_key, NULL);
 	add_count(step, ATTENTION_OFFSITE_OTHER_WRITER, *status.other_writer != '\0',
 		  arena_printf(step->mem, "The other installation runs on %s.",
 			       status.other_writer));

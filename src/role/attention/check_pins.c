@@ -268,6 +268,8 @@ bool check_unavailable(struct check_step *step, struct err *err)
 
 /* ---- too few nodes ---- */
 
+#define UNPLACED_US (5 * US_PER_MIN) /* a restart of the nodes takes less */
+
 /* The defaults are the operator's choice.  If they cannot be read, the pin stays the operator's matter. */
 static bool exceeds_defaults(struct check_step *step, const struct request *r)
 {
@@ -319,15 +321,61 @@ static bool asks_too_much(struct check_step *step, const struct request *r)
 	return exceeds_defaults(step, r);
 }
 
-/* A pin without any copy is lost, failed or still queued. */
+/* The obstacle of the node that comes nearest to taking a copy. */
+static const char *why_unplaced(const struct check_step *step, const struct request *r)
+{
+	static const char *const reasons[] = {
+		"There is no node.",
+		"No node is in its zones, or has its node tags. These may be the defaults of its "
+		"owner.",
+		"Every suitable node is paused or draining.",
+		"Every suitable node is down, paused or draining.",
+		"No suitable node has room for it.",
+	};
+	size_t nearest = 0;
+
+	for (const struct peer_row *node = step->nodes.rows;
+	     node && node < step->nodes.rows + step->nodes.n; node++) {
+		const struct peer_zone where = { .peer_no = node->peer_no,
+						 .zone = node->zone,
+						 .tags = node->tags };
+		const bool passes[] = { node->wish != PEER_FORGOTTEN, request_allows(r, &where),
+					node->wish == PEER_ACTIVE,
+					node_list_is_up(node, step->nodes) };
+		size_t passed = 0;
+
+		while (passed < ARRAY_LEN(passes) && passes[passed])
+			passed++;
+		nearest = passed > nearest ? passed : nearest;
+	}
+	return reasons[nearest];
+}
+
+/* A lost pin has its own item. */
+static void judge_unplaced(struct check_step *step, const struct cid_pins *pins,
+			   const struct request *r)
+{
+	const int64_t waited_us =
+		clock_wall_us(step->docs.clock) - (int64_t)placement_set_at(r->revision);
+
+	if (waited_us < UNPLACED_US || request_only_keeps(r) || risk_in(step, pins, r) != RISK_NONE)
+		return;
+	if (!asks_too_much(step, r))
+		add_pin_with(step, ATTENTION_PINS_UNPLACED, pins, r, why_unplaced(step, r));
+}
+
+/* A pin that has a node but no copy yet is failed or still queued. */
 static void judge_shortage(struct check_step *step, const struct cid_pins *pins,
 			   const struct request *r)
 {
 	const struct request_copies count =
 		request_copies(r, pins->view->copies, pins->view->n_copies, pins->zones, 0);
 
-	if (count.pinned > 0 && (int32_t)count.desired < r->revision->rf_min &&
-	    !request_is_entry(r))
+	if (request_is_entry(r))
+		return;
+	if (count.pinned == 0 && count.desired == 0)
+		judge_unplaced(step, pins, r);
+	if (count.pinned > 0 && (int32_t)count.desired < r->revision->rf_min)
 		add_pin(step,
 			asks_too_much(step, r) ? ATTENTION_PINS_EXCEED_NODES
 					       : ATTENTION_PINS_SHORT_OF_NODES,

@@ -1,14 +1,19 @@
 /* The checks of the store, and of work that waits. */
+#include <errno.h>
+#include <sys/statvfs.h>
+
 #include "backup/sender.h"
+#include "base/size_text.h"
 #include "model/time_text.h"
 #include "role/attention/check.h"
 #include "role/attention/objectives.h"
 #include "service/lost_server.h"
 #include "service/recovery.h"
 
-#define BACKUP_OLD_US (26 * US_PER_H) /* a daily backup may be late */
-#define KEYS_READ     100
-#define REPORT_READS  1000 /* that cost as much as merging the samples of the objectives */
+#define BACKUP_OLD_US    (26 * US_PER_H)      /* a daily backup may be late */
+#define DISK_AMPLE_BYTES (UINT64_C(20) << 30) /* however large the disk is */
+#define KEYS_READ        100
+#define REPORT_READS     1000 /* that cost as much as merging the samples of the objectives */
 
 static void add_fact(struct check_step *step, enum attention_code code, const char *detail)
 {
@@ -117,6 +122,27 @@ static bool check_backup(struct check_step *step, struct err *err)
 	return true;
 }
 
+/* The share is that of df(1), which leaves out the reserve of root. */
+static bool check_disk(struct check_step *step, struct err *err)
+{
+	const char *dir = step->options->store_dir;
+	struct statvfs disk;
+	double used, left;
+
+	if (statvfs(dir, &disk) != 0)
+		return err_set(err, ERR_INTERNAL, "cannot measure the disk of %s: %s", dir,
+			       strerror(errno));
+	used = (double)(disk.f_blocks - disk.f_bfree) * (double)disk.f_frsize;
+	left = (double)disk.f_bavail * (double)disk.f_frsize;
+	if (left < DISK_AMPLE_BYTES && 9 * left < used)
+		add_fact(step, ATTENTION_STORE_DISK_LOW,
+			 arena_printf(step->mem,
+				      "It is %.0f%% full, and has %s left. Free some space on the "
+				      "disk of %s.",
+				      100 * used / (used + left), size_text(left, step->mem), dir));
+	return true;
+}
+
 bool check_store(struct check_step *step, struct err *err)
 {
 	struct store_counters counters;
@@ -130,7 +156,7 @@ bool check_store(struct check_step *step, struct err *err)
 				      counters.reason));
 	if (step->options->database)
 		step->options->database(step->options->ctx, step->found);
-	return !step->options->needs_backups || check_backup(step, err);
+	return !step->options->store_dir || (check_disk(step, err) && check_backup(step, err));
 }
 
 /* ---- the servers ---- */

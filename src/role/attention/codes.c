@@ -53,6 +53,12 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "background jobs are failing. Pinfold retries them.",
 		.command = "pinfold status",
 	},
+	[ATTENTION_STORE_DISK_LOW] = {
+		.name = "store_disk_low",
+		.severity = SEVERITY_WARNING,
+		.one = "The store's disk is nearly full. When it is full, every change is refused.",
+		.command = "pinfold status",
+	},
 	[ATTENTION_CERTIFICATES_EXPIRING] = {
 		.name = "certificates_expiring",
 		.severity = SEVERITY_WARNING,
@@ -74,6 +80,14 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "pins have fewer copies than their minimum, and no node can take another.",
 		.command = "pinfold pin get ID --owner OWNER",
 		.needs_admin = true,
+		.own_command = "pinfold pin get ID",
+	},
+	[ATTENTION_PINS_UNPLACED] = {
+		.name = "pins_unplaced",
+		.severity = SEVERITY_WARNING,
+		.one = "pin has no copy, because no node can take it.",
+		.many = "pins have no copy, because no node can take them.",
+		.command = "pinfold node ls",
 		.own_command = "pinfold pin get ID",
 	},
 	[ATTENTION_PINS_DAMAGED] = {
