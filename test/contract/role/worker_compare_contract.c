@@ -153,6 +153,7 @@ static void what_fails_for_ever_is_not_read_for_ever(void **state UNUSED)
 		roles_pin(r, "ada", i, NULL);
 	roles_run(r, 10 * US_PER_MIN);
 	r->worker->policy.journal_max = 5;
+	r->worker->policy.resync_us = 0; /* a poll that finds no room also waits as a sync */
 	roles_run(r, 10 * US_PER_MIN);
 	for (unsigned i = 0; i < 600; i++, roles_run(r, US_PER_S))
 		syncs += r->worker->nodes[0]->syncing;
