@@ -34,7 +34,7 @@ static const struct kind {
 	[KUBO_STAT] = { "stat", .cid = true, .limits = { 30 * US_PER_S } },
 	[KUBO_REPO_STAT] = { "repo/stat", .limits = { 30 * US_PER_S } },
 	[KUBO_SWARM_CONNECT] = { "swarm/connect", .addr = true, .limits = { 30 * US_PER_S } },
-	[KUBO_REPO_GC] = { "repo/gc", .limits = { 24 * US_PER_H } },
+	[KUBO_REPO_GC] = { "repo/gc", .limits = { .stall_us = US_PER_DAY } },
 	[KUBO_BLOCK_STAT] = { "block/stat", .cid = true, .limits = { 30 * US_PER_S } },
 	[KUBO_DAG_STAT] = { "dag/stat", .cid = true, .limits = { 0, 2 * US_PER_MIN } },
 	[KUBO_DAG_EXPORT] = { "dag/export", .cid = true, .limits = { 0, 2 * US_PER_MIN } },

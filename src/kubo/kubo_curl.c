@@ -446,7 +446,10 @@ static bool curl_progress(struct kubo *kubo, uint64_t id, struct kubo_progress *
 {
 	struct transfer *t = find(curl_of(kubo), id);
 
-	if (!t || (t->op.kind != KUBO_PIN_ADD && t->op.kind != KUBO_DAG_EXPORT))
+	if (!t)
+		return false;
+	if (t->op.kind != KUBO_PIN_ADD && t->op.kind != KUBO_DAG_EXPORT &&
+	    t->op.kind != KUBO_REPO_GC)
 		return false;
 	*out = t->op.kind == KUBO_PIN_ADD ? t->done.progress
 					  : (struct kubo_progress){ .bytes = t->received };

@@ -14,6 +14,7 @@
 
 #define BLAME_WAIT_US  (10 * US_PER_S)
 #define BLAME_POLL_US  (2 * US_PER_MS)
+#define SILENCE_US     (2 * US_PER_S) /* of a call, until the test of its command runs */
 #define CLAIM_POLL_US  US_PER_MS
 #define GRANT_WAIT_US  (15 * US_PER_S)
 #define CANCEL_LOOK_US (100 * US_PER_MS)
@@ -42,6 +43,7 @@ struct local_call {
 	const struct local_link *link;
 	struct kubo_objects progress; /* of pin/add; `each` is NULL for other calls */
 	uint64_t bytes;
+	int64_t silent_us;   /* for which its caller has waited in vain */
 	enum self_test test; /* of its command; SELF_TESTS: none */
 	struct cid root;     /* that it adds or looks for; empty for other calls */
 	bool has_claim, seeks_dag_pin, adds_pin;
@@ -145,17 +147,35 @@ static void assign_blame(const struct local_call *call, struct err *err)
 	}
 }
 
+/* A call ends early only if the node also fails with Pinfold's own input. */
+static bool bears_silence(struct local_call *call, int64_t waited_us, struct err *err)
+{
+	call->silent_us += waited_us;
+	if (call->test == SELF_TESTS || call->silent_us < SILENCE_US)
+		return true;
+	return !worker_note_silence(call->link->worker, call->link->peer_no, call->test) ||
+	       err_set(err, ERR_UNAVAILABLE, NODE_FAULT "%s", self_test_name(call->test));
+}
+
 static bool step_call(struct node_call *base, struct kubo_step *step, struct err *err)
 {
 	struct local_call *call = CONTAINER_OF(base, struct local_call, base);
 	const struct buf *reply = step->reply;
-	size_t before = reply->len;
+	const size_t before = reply->len, unsent = step->body.len;
 	struct err ignored; /* the caller reads the same reply */
+	struct clock clock;
+	int64_t began_at;
 	bool ok;
 
 	if (!await_claim(call, step->wait_us))
 		return true;
+	clock_init_system(&clock);
+	began_at = clock_mono_us(&clock);
 	ok = kubo_exchange_step(call->exchange, step, err);
+	if (step->done || reply->len > before || step->body.len < unsent)
+		call->silent_us = 0;
+	else if (ok)
+		ok = bears_silence(call, clock_mono_us(&clock) - began_at, err);
 	if (ok && step->done && call->seeks_dag_pin &&
 	    call->has_claim) /* it is pinned, so no pin/add follows */
 		worker_release_root(call->link->upload, &call->root);

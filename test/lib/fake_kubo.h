@@ -65,6 +65,7 @@ struct fake_kubo_knobs {
 		*broken; /* a command that fails with an unknown error, by its kubo_kind_name() */
 	const char *broken_for; /* only for this CID; NULL: also for its self-test */
 	unsigned shared_blocks; /* so many further test blocks of other nodes are found here */
+	bool broken_hangs;      /* that command gets no answer instead */
 };
 struct fake_kubo_knobs *fake_kubo_knobs(struct fake_kubo *fake, unsigned node);
 

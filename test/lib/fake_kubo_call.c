@@ -583,6 +583,7 @@ static void arrive(struct call *call, int64_t now_us)
 	struct fake_node *node = node_of(call);
 	bool breaks = node->knobs.break_ppm > 0 &&
 		      rand_below(call->client->fake->rand, 1000000) < node->knobs.break_ppm;
+	const bool hangs = node->knobs.broken_hangs && is_broken(call);
 
 	if (now_us < node->down_until_us) {
 		call_end(call, KUBO_UNREACHABLE, 0, "connection refused", now_us);
@@ -594,7 +595,7 @@ static void arrive(struct call *call, int64_t now_us)
 		call_end(call, KUBO_UNREACHABLE, 0, "connection broke", now_us);
 		return;
 	}
-	if (node->knobs.hang && call->op.kind == KUBO_REPO_GC) {
+	if ((node->knobs.hang || hangs) && call->op.kind == KUBO_REPO_GC) {
 		/* No time-out ends it within a day, but the node's return does. */
 		call->next_us = now_us + US_PER_S;
 		return;
@@ -602,6 +603,9 @@ static void arrive(struct call *call, int64_t now_us)
 	node->seen.calls[call->op.kind]++;
 	if (node->knobs.refuse) {
 		answer(call, KUBO_DENIED, 403, "Kubo RPC Access Denied", now_us);
+	} else if (hangs) {
+		call->state = CALL_HUNG;
+		call->next_us = INT64_MAX;
 	} else if (is_broken(call)) {
 		answer(call, KUBO_UNKNOWN, 500, "an error that nobody foresaw", now_us);
 	} else if (node->knobs.hang && call->op.kind != KUBO_PIN_ADD) {

@@ -142,6 +142,8 @@ foreach name, t : {
   'fetch_limits_larger_disks': ['fetch_limits_test.py', ['LargerDisks', 'RemoteLargerDisks'], ['once', 'full']],
   'node_errors_uploads': ['node_errors_test.py', ['EachCommand.test_add', 'EachCommand.test_bad_input_is_the_clients_fault'], ['once']],
   'node_errors_commands': ['node_errors_test.py', ['EachCommand'], ['once', 'more']],
+  'node_errors_hangs': ['node_errors_test.py', ['Hangs'], ['once', 'more']],
+  'node_errors_hangs_remote': ['node_errors_test.py', ['RemoteHangs'], ['once', 'full']],
   'node_errors_repositories': ['node_errors_test.py', ['Repositories'], ['once', 'more']],
   'node_errors_remote': ['node_errors_test.py', ['RemoteEachCommand', 'RemoteRepositories'], ['once', 'full']],
   'node_errors_disks': ['node_errors_test.py', ['Disks', 'RemoteDisks'], ['once', 'full']],

@@ -98,6 +98,35 @@ class Installation(OnKubo):
         self.assertNotIn("leftover_bytes", self.p.ask("GET", "/v1/usage").json)
 
 
+class HangingProxy(FailingProxy):
+    def refuse(self, client):
+        while client.recv(65536):
+            pass
+
+
+class Hangs(Installation):
+    """In real time.  worker_faults_contract.c makes each command hang, on a simulated clock."""
+
+    count = 3
+
+    def test_an_upload_leaves_a_node_whose_import_hangs(self):
+        proxy = HangingProxy(self.first.port)
+        p = self.serve([types.SimpleNamespace(url=f"http://127.0.0.1:{proxy.port}"), *self.nodes[1:]])
+        until(lambda: all("free_bytes" in peer for peer in p.peers()), "all are known")
+        proxy.broken = ["dag/import"]
+        (path := self.dir / "upload").write_bytes(data := os.urandom(50))
+        pin = json.loads(p.cli("add", path, "--json", "--wait", "--replicas", "1", patience=240).stdout)
+        self.assertFalse(self.first.pinned(pin["cid"]))
+        self.assertEqual(p.ask("GET", f"/v1/pins/{pin['id']}/content").body, data)
+        self.assertEqual(self.subject("node_jobs_failing", "dag/import: the command hangs")["id"], self.first.id)
+        proxy.broken = []
+        until(lambda: "node_jobs_failing" not in self.items(), "the item ends")
+
+
+class RemoteHangs(Hangs):
+    remote = True
+
+
 class EachCommand(Installation):
     count = 3
     environment = Installation.environment | {"IPFS_NS_MAP": "site.example:/ipfs/bafkqaaa"}

@@ -1,11 +1,15 @@
 #include "role/worker/faults.h"
 
 #include "base/log.h"
+#include "kubo/classify.h"
 #include "model/root_block.h"
 #include "role/worker/node.h"
 
 #define PASSED_PAUSE \
 	6 /* in reports; a tenant's failing pin keeps prompting tests, and some leave a block */
+
+#define SILENT_US    (2 * US_PER_MIN) /* of the calls of a command, until its test runs */
+#define TIMEOUTS_MAX 5                /* of a test in a row; a node that is only busy passes one */
 
 /* These wait for Kubo's lock during a collection. */
 #define TESTS_THAT_WRITE (TESTS_FOR_COPIES | TESTS_OF_UPLOADS | TEST_BIT(TEST_PIN_RM))
@@ -17,11 +21,33 @@ bool node_cannot_write(const struct node *node)
 	       (node->faults.failing & TESTS_FOR_COPIES);
 }
 
+static bool is_silence(const struct kubo_done *done)
+{
+	return done->outcome == KUBO_TIMED_OUT || done->outcome == KUBO_STALLED;
+}
+
+static void see_silence(struct node *node, enum self_test test, const struct kubo_done *done)
+{
+	int64_t *since = &node->faults.silent_since[test];
+
+	if (done->outcome == KUBO_CANCELED || node_trouble(done->outcome))
+		return;
+	if (!is_silence(done)) {
+		*since = 0;
+		return;
+	}
+	if (*since == 0)
+		*since = node_mono_us(node) - done->took_us;
+	if (node_mono_us(node) - *since >= SILENT_US)
+		node->faults.suspected |= TEST_BIT(test);
+}
+
 void faults_see(struct node *node, const struct kubo_done *done)
 {
-	const enum self_test test =
-		done->outcome == KUBO_OK ? SELF_TESTS : self_test_of(kubo_kind_name(done->kind));
+	const enum self_test test = self_test_of(kubo_kind_name(done->kind));
 
+	if (test < SELF_TESTS)
+		see_silence(node, test, done);
 	if (!self_test_doubts(done->outcome, done->text) || done->kind == KUBO_SELF_TEST)
 		return;
 	if (test < SELF_TESTS)
@@ -59,6 +85,18 @@ enum node_blame worker_blame(struct worker *w, uint32_t peer_no, enum self_test 
 	return q->unproven & TEST_BIT(test) ? BLAME_NODE : BLAME_INPUT;
 }
 
+bool worker_note_silence(struct worker *w, uint32_t peer_no, enum self_test test)
+{
+	LOCKED(&w->lock);
+	struct node *node = worker_find_up(w, peer_no);
+
+	if (!node)
+		return false;
+	node->questions.silent |= TEST_BIT(test);
+	worker_knock(w);
+	return node->questions.failing & TEST_BIT(test);
+}
+
 void faults_publish(struct node *node)
 {
 	node->questions.failing = node->faults.failing;
@@ -80,7 +118,8 @@ static uint32_t take_questions(struct node *node)
 		q->answered = q->in_round;
 	q->unproven = node->faults.unproven;
 	tests = q->tests;
-	q->tests = 0;
+	node->faults.suspected |= q->silent;
+	q->tests = q->silent = 0;
 	q->in_round = q->asked;
 	pthread_mutex_unlock(&node->worker->lock);
 	return tests;
@@ -90,10 +129,11 @@ static void begin_round(struct node *node, int64_t *due_us)
 {
 	struct node_faults *f = &node->faults;
 	const uint32_t allowed = node_gc_holds(node) ? ~TESTS_THAT_WRITE : UINT32_MAX;
-	const uint32_t wanted = allowed & (f->suspected | f->failing |
-					   (f->needs_pin_test ? TEST_BIT(TEST_PIN_ADD) : 0));
+	uint32_t wanted;
 
 	f->round = allowed & take_questions(node);
+	wanted = allowed &
+		 (f->suspected | f->failing | (f->needs_pin_test ? TEST_BIT(TEST_PIN_ADD) : 0));
 	for (enum self_test test = 0; wanted >> test; test++)
 		if (wanted & TEST_BIT(test) && node_is_due(node, f->due_at[test], due_us))
 			f->round |= TEST_BIT(test);
@@ -108,6 +148,8 @@ bool faults_step(struct node *node, int64_t *due_us, struct err *err)
 	struct node_faults *f = &node->faults;
 	struct rand *rand = node->worker->options.rand;
 
+	if (node->state != NODE_UP)
+		memset(f->timeouts, 0, sizeof(f->timeouts));
 	if (f->op || node->state != NODE_UP)
 		return true;
 	if (f->round == 0)
@@ -173,6 +215,28 @@ static void pass_test(struct node *node, enum self_test test)
 	jobs_clear(node->worker->jobs, job_of(node, test));
 }
 
+/* Pinfold's own long calls can hold Kubo's locks. */
+static bool may_be_locked(const struct node *node)
+{
+	if (node_gc_holds(node) || node->drop_op)
+		return true;
+	return inventory_is_listing(node->inventory) && kubo_listing_blocks_pins(node->agent);
+}
+
+static void count_timeout(struct node *node, enum self_test test)
+{
+	struct node_faults *f = &node->faults;
+
+	f->suspected |= TEST_BIT(test);
+	if (may_be_locked(node))
+		return;
+	f->timeouts[test] += f->timeouts[test] < TIMEOUTS_MAX;
+	if (f->timeouts[test] == TIMEOUTS_MAX)
+		fail_test(node, test, "the command hangs, although the node answers others");
+	else
+		f->due_at[test] = 0;
+}
+
 void faults_done(struct node *node, const struct kubo_done *done)
 {
 	struct node_faults *f = &node->faults;
@@ -183,9 +247,13 @@ void faults_done(struct node *node, const struct kubo_done *done)
 	f->round &= ~TEST_BIT(test);
 	f->unproven |= TEST_BIT(test);
 	f->due_at[test] = node_mono_us(node) + node->worker->policy.report_us;
+	if (!is_silence(done))
+		f->timeouts[test] = 0;
 	if (self_test_doubts(done->outcome, done->text))
 		fail_test(node, test, done->text);
-	else if (node_trouble(done->outcome) || done->outcome == KUBO_TIMED_OUT)
+	else if (is_silence(done))
+		count_timeout(node, test);
+	else if (node_trouble(done->outcome))
 		f->suspected |= TEST_BIT(test) & TESTS_THAT_WRITE; /* its pin may be left */
 	else if (done->outcome != KUBO_DENIED)
 		pass_test(node, test);

@@ -2,7 +2,12 @@
  * faults.h -- finds out whether a node is to blame for an error that Pinfold does not recognise.
  *
  * Such an error only prompts the test of its command (kubo/self_tests.h), so no tenant's input can mark a node.  A test
- * that has failed is repeated until it passes.  Internal to role/worker/.
+ * that has failed is repeated until it passes.
+ *
+ * Silence is treated alike.  Calls that get no answer prompt the test, because content that nobody provides, a slow name
+ * lookup or a stalled client look the same.  The test fails when it gets none several times in a row.
+ *
+ * Internal to role/worker/.
  */
 #pragma once
 
@@ -17,7 +22,10 @@ struct node_faults { /* the sets have a TEST_BIT() for each test */
 	uint32_t suspected;         /* these run when their pause is over */
 	uint32_t round;             /* those of the current round that have not ended */
 	int64_t due_at[SELF_TESTS]; /* mono; the end of each pause */
-	bool needs_pin_test;        /* its disk was full, and no pin has been made since */
+	int64_t silent_since
+		[SELF_TESTS]; /* mono; no call of the command was answered since; 0: one was */
+	uint8_t timeouts[SELF_TESTS]; /* of each test, in a row */
+	bool needs_pin_test;          /* its disk was full, and no pin has been made since */
 	enum self_test running;
 	uint64_t op;
 	struct cid pin; /* of the tests; an anchor, so one that a crash leaves is removed */
@@ -28,7 +36,7 @@ struct fault_questions {
 	uint64_t in_round; /* the last one that the current round answers */
 
 	/* Under the worker's lock. */
-	uint32_t tests;
+	uint32_t tests, silent; /* the second: commands with a call that gets no answer */
 	uint64_t asked, answered;
 	uint32_t failing, unproven;
 };

@@ -20,10 +20,13 @@
 
 #include "base/counted.h"
 #include "base/log.h"
+#include "model/duration.h"
 #include "model/room.h"
 #include "role/worker/node.h"
 
 #define COMPARING_MAX_US US_PER_H /* and until what was lost is pinned again */
+
+#define SILENT_US (15 * US_PER_MIN) /* Kubo says nothing while it walks the pins */
 
 #define RUNS_MAX 4 /* all that may give way does so for the last one */
 
@@ -249,7 +252,41 @@ static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 	assert_counts(node);
 	assert(node->counts.untried == 0);
 	node->gc.phase = GC_RUNNING;
+	node->gc.run_at = node->gc.heard_at = node_mono_us(node);
+	node->gc.heard_bytes = 0;
 	return node_call(node, (struct kubo_op){ .kind = KUBO_REPO_GC }, &node->gc.op, err);
+}
+
+static struct job_run silence_of(const struct node *node)
+{
+	return (struct job_run){ .job = JOB_COMMAND,
+				 .peer = node->peer_no,
+				 .subject = SLICE_LIT("repo/gc"),
+				 .at_once = true };
+}
+
+/* It is reported and never aborted, because a large node may only need that long. */
+static void watch_run(struct node *node)
+{
+	struct node_collection *gc = &node->gc;
+	const int64_t now = node_mono_us(node);
+	struct kubo_progress progress;
+	char age[DURATION_TEXT_MAX];
+
+	if (kubo_progress(node->worker->options.kubo, gc->op, &progress) &&
+	    progress.bytes > gc->heard_bytes) {
+		gc->heard_bytes = progress.bytes;
+		gc->heard_at = now;
+		jobs_clear(node->worker->jobs, silence_of(node));
+	}
+	if (now - gc->heard_at <= SILENT_US || now - gc->heard_at <= 3 * gc->last_run_us)
+		return;
+	duration_text((now - gc->heard_at) / US_PER_MIN * US_PER_MIN, age);
+	jobs_fail(node->worker->jobs, silence_of(node),
+		  arena_printf(node->worker->mem,
+			       "it has shown no progress for %s, and the node's copies and unpins "
+			       "wait for it",
+			       age));
 }
 
 bool gc_step(struct node *node, int64_t *due_us, struct err *err)
@@ -267,6 +304,8 @@ bool gc_step(struct node *node, int64_t *due_us, struct err *err)
 		sooner(due_us, node_mono_us(node)); /* this step's comparison has been */
 		return true;
 	}
+	if (node->gc.phase == GC_RUNNING)
+		watch_run(node);
 	if (node->gc.phase == GC_COMPARING)
 		step_comparing(node, due_us);
 	return node->gc.phase != GC_DRAINING || step_draining(node, due_us, err);
@@ -326,11 +365,13 @@ bool gc_done(struct node *node, const struct kubo_done *done, struct err *err)
 		after_measuring(node, done->outcome == KUBO_OK);
 		return true;
 	}
+	jobs_clear(node->worker->jobs, silence_of(node));
 	node->heartbeat_at = 0; /* its space is news */
 	if (done->outcome != KUBO_OK) {
 		after_failure(node, done);
 		return true;
 	}
+	node->gc.last_run_us = node_mono_us(node) - node->gc.run_at;
 	node->gc.removed += done->collected;
 	if (node->gc.runs++ == 0 && node->gc.removed >= node->sharing.n_blocks)
 		node->gc.removed -= node->sharing.n_blocks; /* its own test blocks */

@@ -312,6 +312,9 @@ enum node_blame { BLAME_PENDING, BLAME_INPUT, BLAME_NODE };
 enum node_blame worker_blame(struct worker *w, uint32_t peer_no, enum self_test test,
 			     uint64_t *question);
 
+/* From any thread: a call of that command gets no answer, which prompts its test.  True if the node fails that test. */
+bool worker_note_silence(struct worker *w, uint32_t peer_no, enum self_test test);
+
 struct worker_fetch {
 	uint32_t peer_no;
 	struct cid cid;

@@ -32,6 +32,72 @@ static void copies_leave_a_node_that_cannot_pin(void **state UNUSED)
 	assert_false(node_cannot_write(r->worker->nodes[0]));
 }
 
+/* The worker's own calls prompt the tests of the pin commands, and a server's calls those of all. */
+static void each_command_that_hangs_is_reported_until_it_answers(void **state UNUSED)
+{
+	for (enum self_test test = 0; test < SELF_TESTS; test++) {
+		CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 3 });
+
+		*fake_kubo_knobs(r->fake, 0) =
+			(struct fake_kubo_knobs){ .broken = self_test_name(test),
+						  .broken_hangs = true };
+		for (unsigned i = 0; i < 10; i++)
+			roles_pin(r, "ada", i, NULL);
+		if (test != TEST_PIN_LS && test != TEST_PIN_ADD)
+			assert_false(worker_note_silence(r->worker, PEER, test));
+		roles_run(r, 10 * US_PER_MIN);
+		if (!worker_note_silence(r->worker, PEER, test) || failing(r, NULL) == 0)
+			fail_msg("%s", self_test_name(test));
+		if (TEST_BIT(test) & TESTS_FOR_COPIES & ~TEST_BIT(TEST_BLOCK_PUT))
+			assert_int_equal(
+				fake_kubo_n_pins(r->fake, 1) + fake_kubo_n_pins(r->fake, 2), 10);
+		fake_kubo_knobs(r->fake, 0)->broken = NULL;
+		roles_run(r, 10 * US_PER_MIN);
+		assert_int_equal(failing(r, NULL), 0);
+	}
+}
+
+static void silence_about_one_cid_or_on_a_slow_node_marks_no_node(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+
+	*fake_kubo_knobs(r->fake, 0) = (struct fake_kubo_knobs){ .broken = "pin/add",
+								 .broken_for = roles_text(r, 0),
+								 .broken_hangs = true,
+								 .latency_us = US_PER_S };
+	roles_pin(r, "ada", 0, NULL);
+	for (int minute = 0; minute < 60; minute++) {
+		assert_false(worker_note_silence(r->worker, PEER, TEST_CAT));
+		roles_run(r, US_PER_MIN);
+		assert_int_equal(failing(r, NULL), 0);
+	}
+	assert_int_not_equal(calls(r, KUBO_SELF_TEST), 0);
+}
+
+static void collect_for(struct roles *r, int64_t quiet_us, int64_t reported_us)
+{
+	*fake_kubo_knobs(r->fake, 0) =
+		(struct fake_kubo_knobs){ .broken = "repo/gc", .broken_hangs = true };
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
+	roles_run(r, quiet_us);
+	assert_int_equal(failing(r, NULL), 0);
+	roles_run(r, reported_us);
+	assert_int_equal(failing(r, JOB_COMMAND), 1);
+	fake_kubo_knobs(r->fake, 0)->broken = NULL;
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(failing(r, NULL), 0);
+	assert_false(r->worker->nodes[0]->gc.failed);
+}
+
+static void
+a_silent_collection_is_reported_after_15_minutes_and_three_times_the_last(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+
+	collect_for(r, 14 * US_PER_MIN, 6 * US_PER_MIN);
+	collect_for(r, 59 * US_PER_MIN, 3 * US_PER_MIN);
+}
+
 static void a_tenants_cid_marks_no_node(void **state UNUSED)
 {
 	static const char *const commands[] = { "pin/add", "pin/ls" };
@@ -185,6 +251,10 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(copies_leave_a_node_that_cannot_pin),
 		cmocka_unit_test(a_tenants_cid_marks_no_node),
+		cmocka_unit_test(each_command_that_hangs_is_reported_until_it_answers),
+		cmocka_unit_test(silence_about_one_cid_or_on_a_slow_node_marks_no_node),
+		cmocka_unit_test(
+			a_silent_collection_is_reported_after_15_minutes_and_three_times_the_last),
 		cmocka_unit_test(a_disk_with_new_space_must_also_take_a_pin),
 		cmocka_unit_test(one_good_unpin_does_not_clear_a_stuck_one),
 		cmocka_unit_test(a_failed_deletion_backs_off),
