@@ -36,6 +36,10 @@ enum kubo_probe {
 
 #define PROBE_HASH_ON_READ_COMMAND "config?arg=Datastore.HashOnRead"
 
+/* It is sent on many connections, which a load balancer would give to different nodes. */
+#define PROBE_ID_COMMAND "id"
+#define PROBE_ID_CALLS   16
+
 /* The one probe that is a GET beside /api/v0: Go's expvar page, which Kubo serves on its RPC port. */
 #define PROBE_EXPVAR "debug/vars"
 

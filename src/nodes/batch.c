@@ -2,7 +2,6 @@
 
 #include <assert.h>
 
-#define LANES       8 /* calls that are open at once */
 #define REPLY_MAX   ((size_t)256 << 10)
 #define WAIT_MIN_US (5 * US_PER_MS)
 #define WAIT_MAX_US (250 * US_PER_MS)
@@ -22,7 +21,7 @@ struct batch {
 	struct batch_call *next, *end;
 	int64_t timeout_us;
 	struct arena *mem;
-	struct lane lanes[LANES];
+	struct lane lanes[BATCH_LANES];
 };
 
 static void finish(struct batch *b, struct lane *lane)
@@ -84,7 +83,7 @@ static bool run_round(struct batch *b, int64_t wait_us, bool *busy)
 	const atomic_bool *stopping = b->options->stopping;
 
 	*busy = false;
-	for (struct lane *lane = b->lanes; lane < b->lanes + LANES; lane++) {
+	for (struct lane *lane = b->lanes; lane < b->lanes + BATCH_LANES; lane++) {
 		if (stopping && atomic_load(stopping))
 			return false;
 		while (!lane->call && b->next < b->end)
@@ -112,13 +111,13 @@ bool batch_run(const struct batch_options *options, struct batch_call *calls, si
 	while (running && busy) {
 		const int64_t elapsed_us = clock_mono_us(options->clock) - started_us;
 		/* Each step on a remote node is a round trip, so slow calls get longer steps. */
-		const int64_t wait_us = WAIT_MIN_US + elapsed_us / (2L * LANES);
+		const int64_t wait_us = WAIT_MIN_US + elapsed_us / (2L * BATCH_LANES);
 
 		if (elapsed_us >= timeout_us)
 			break;
 		running = run_round(&b, wait_us < WAIT_MAX_US ? wait_us : WAIT_MAX_US, &busy);
 	}
-	for (struct lane *lane = b.lanes; lane < b.lanes + LANES; lane++) {
+	for (struct lane *lane = b.lanes; lane < b.lanes + BATCH_LANES; lane++) {
 		if (lane->call)
 			finish(&b, lane);
 		node_link_free(lane->link);

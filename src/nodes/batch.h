@@ -5,6 +5,8 @@
 
 #include "nodes/nodes.h"
 
+#define BATCH_LANES 8 /* calls that are open at once, each on its own connection */
+
 struct batch_call {
 	uint32_t peer;
 	const char *command;      /* NULL: the call is left out, and fails */

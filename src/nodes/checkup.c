@@ -1,10 +1,15 @@
 #include "nodes/checkup.h"
 
+#include <assert.h>
+
 #include "nodes/gaps.h"
 #include "nodes/sharers.h"
 #include "nodes/verdicts.h"
 
 #define PROBES_US (10 * US_PER_S)
+#define ID_US     (2 * US_PER_S)
+
+static_assert(PROBE_ID_CALLS % BATCH_LANES == 0, "whole batches");
 
 struct run {
 	const struct checkup *checkup;
@@ -61,6 +66,22 @@ static struct batch_call *probes_of(const struct run *r)
 	return calls;
 }
 
+/* Each batch has new connections, one for each lane. */
+static bool check_address(struct run *r, struct err *err)
+{
+	struct batch_call calls[PROBE_ID_CALLS];
+
+	for (size_t i = 0; i < PROBE_ID_CALLS; i++)
+		calls[i] = (struct batch_call){ .peer = r->findings.peer,
+						.command = PROBE_ID_COMMAND };
+	for (size_t i = 0; i < PROBE_ID_CALLS; i += BATCH_LANES)
+		if (!batch_run(&r->batch, calls + i, BATCH_LANES, ID_US, r->mem, err))
+			return false;
+	r->findings.results[NODE_CHECK_ADDRESS] =
+		verdicts_judge_address(calls, r->up[r->at], r->mem);
+	return true;
+}
+
 static bool check_setup(struct run *r, struct err *err)
 {
 	struct batch_call *calls = probes_of(r);
@@ -83,6 +104,8 @@ static bool check_setup(struct run *r, struct err *err)
 		return true;
 	}
 	verdicts_judge(&facts, r->mem, &r->findings);
+	if (!check_address(r, err))
+		return false;
 	r->findings.checked_at = clock_wall_us(r->checkup->docs.clock);
 	if (answered < KUBO_NEEDED_COMMANDS)
 		r->outcome = CHECKUP_UNSETTLED;
@@ -108,6 +131,9 @@ static bool check_block_store(struct run *r, enum checkup_scope scope, struct er
 	}
 	if (scope == CHECKUP_REPEAT && last &&
 	    last->results[NODE_CHECK_BLOCK_STORE].verdict == VERDICT_OK)
+		return true;
+	/* The block might be written to the very node that is asked for it. */
+	if (r->findings.results[NODE_CHECK_ADDRESS].verdict == VERDICT_FAILED)
 		return true;
 	if (!sharers_find(&r->batch, r->up, r->n_up, &r->findings, r->mem, err))
 		return false;

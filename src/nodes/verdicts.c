@@ -393,6 +393,31 @@ static json_t *parse(const struct batch_call *call, enum kubo_probe probe)
 			  has_large_numbers ? JSON_DECODE_INT_AS_REAL : 0, NULL);
 }
 
+struct node_result verdicts_judge_address(const struct batch_call *calls,
+					  const struct peer_row *peer, struct arena *mem)
+{
+	bool is_answered = false;
+
+	for (size_t i = 0; i < PROBE_ID_CALLS; i++) {
+		CLEANUP(json_decref) json_t *reply = parse(&calls[i], PROBE_VERSION);
+		const char *id = doc_string(reply, "ID");
+
+		is_answered |= *id != '\0';
+		if (*id && !slice_eq_str(peer->peer_id, id))
+			return result(
+				VERDICT_FAILED,
+				arena_printf(mem,
+					     "The URL of node %" PRIu32
+					     " leads to several nodes: %s has answered there too.",
+					     peer->peer_no, excerpt(slice_str(id)).text),
+				"Give each Kubo its own URL, without a load balancer. Then run "
+				"`pinfold node verify` on each, because pins may be on the wrong "
+				"one.");
+	}
+	return is_answered ? result(VERDICT_OK, NULL, NULL)
+			   : result(VERDICT_NOT_CHECKED, "No call of id was answered.", NULL);
+}
+
 void verdicts_judge(const struct verdict_facts *facts, struct arena *mem, struct node_findings *out)
 {
 	struct judge j = { .facts = facts,

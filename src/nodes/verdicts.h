@@ -15,6 +15,10 @@ struct verdict_facts {
 	bool has_clone;                   /* another repository answers with its peer ID */
 };
 
-/* Sets `import` and all results but that of NODE_CHECK_CONNECT.  out->peer is set. */
+/* Judges the replies to PROBE_ID_CALLS calls of `id` at the URL of that peer. */
+struct node_result verdicts_judge_address(const struct batch_call *calls,
+					  const struct peer_row *peer, struct arena *mem);
+
+/* Sets `import` and the results of the probes.  out->peer is set. */
 void verdicts_judge(const struct verdict_facts *facts, struct arena *mem,
 		    struct node_findings *out);

@@ -20,6 +20,7 @@ enum node_check {
 	NODE_CHECK_OWN_GC,       /* Kubo does not collect garbage by itself */
 	NODE_CHECK_VERSION,      /* its version has no known vulnerabilities */
 	NODE_CHECK_DISK,         /* Datastore.StorageMax fits on its disk */
+	NODE_CHECK_ADDRESS,      /* its URL leads to no other node */
 	NODE_CHECK_BLOCK_STORE,  /* no other node uses its block store */
 	NODE_CHECK_REACHABILITY, /* whether others can dial it; this and the rest never fail */
 	NODE_CHECK_PROVIDING,    /* whether it announces its content */

@@ -16,6 +16,7 @@ const char *node_check_name(enum node_check check)
 		[NODE_CHECK_HASH_ON_READ] = "hash_on_read",
 		[NODE_CHECK_STORAGE_MAX] = "storage_max",
 		[NODE_CHECK_DISK] = "disk",
+		[NODE_CHECK_ADDRESS] = "address",
 		[NODE_CHECK_BLOCK_STORE] = "block_store",
 		[NODE_CHECK_OWN_GC] = "own_gc",
 		[NODE_CHECK_VERSION] = "version",

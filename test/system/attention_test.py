@@ -829,6 +829,7 @@ class Money(WithBilling):
     nodes_default_storage_max="storage_max",
     nodes_outdated="version",
     nodes_disk_too_small="disk",
+    nodes_behind_balancer="address",
 )
 class Nodes(RealNodes):
     def nodes_collectable(self):

@@ -86,7 +86,7 @@ foreach name, t : {
   'node_checks': ['node_checks_test.py', ['Checks'], ['once', 'more']],
   'node_checks_restarts': ['node_checks_test.py', ['Restarts'], ['once', 'full']],
   'node_checks_crossings': ['node_checks_test.py', ['Crossings'], ['once', 'full']],
-  'node_checks_shared_blocks': ['node_checks_test.py', ['SharedBlocks'], ['once', 'more']],
+  'node_checks_shared_blocks': ['node_checks_test.py', ['SharedBlocks', 'OneUrl'], ['once', 'more']],
   'node_relay': ['node_relay_test.py', ['Relay'], ['once', 'more']],
   'node_relay_swarms': ['node_relay_test.py', ['OtherSwarm'], ['once', 'full']],
   'node_relay_large': ['node_relay_test.py', ['LargeFile'], ['once', 'full']],

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """`pinfold peer check`, and the checks that run by themselves, on real Kubo."""
 
+import itertools
 import json
 import pathlib
+import threading
 
 import node_faults
 import servers
-from distributed import Worker, two_servers
+from distributed import Proxy, Worker, two_servers
 from node_faults import failed, provoked, results
 from servers import until
 
@@ -19,6 +21,7 @@ SAYS = {
     "hash_on_read": ("corrupt block", "Datastore.HashOnRead true"),
     "storage_max": ("10 GB", "Datastore.StorageMax"),
     "disk": ("its disk can hold only", "Datastore.StorageMax"),
+    "address": ("leads to several nodes", "without a load balancer"),
     "block_store": ("shares its block store with node 1", "its own directory"),
     "own_gc": ("collects garbage", "--enable-gc"),
     "version": ("Kubo 0.42.", "0.43"),
@@ -64,7 +67,7 @@ class Checks(Site):
         self.assertEqual(self.p.ask("POST", "/v1/peers/1/check", key=key).status, 403)
 
     def test_faults_that_need_no_restart(self):
-        for name in ("identity", "import", "hash_on_read", "storage_max", "version", "disk"):
+        for name in ("identity", "import", "hash_on_read", "storage_max", "version", "disk", "address"):
             with self.subTest(name):
                 self.assert_found_and_remedied(name)
 
@@ -154,6 +157,33 @@ class SharedBlocks(servers.Story):
         for node in self.nodes:
             self.assertIn("shares its block store", p.cli("node", "gc", node.id, "--wait", code=1).stderr)
         self.assertEqual([self.first.has(cid) for cid in cids], [True, True])
+
+
+class Balancer(Proxy):
+    """Gives each new connection to the next node."""
+
+    def __init__(self, nodes):
+        self.ports, self.lock = itertools.cycle(node.port for node in nodes), threading.Lock()
+        super().__init__(None)
+
+    @property
+    def target(self):
+        with self.lock:
+            return "127.0.0.1", next(self.ports)
+
+    @target.setter
+    def target(self, _):
+        pass
+
+
+class OneUrl(servers.Story):
+    def test_a_load_balancer_over_two_nodes_is_found(self):
+        kubos = servers.Kubos(self.dir, 2)
+        self.addCleanup(kubos.stop)
+        p = servers.Pinfold(self.dir, [f"http://127.0.0.1:{Balancer(kubos.nodes).port}"]).start()
+        self.addCleanup(p.stop)
+        until(lambda: "nodes_behind_balancer" in p.cli("status").stdout, "it is an item without an order")
+        until(lambda: "leads to several nodes" in p.cli("node", "check", code=1).stdout, "the check says so")
 
 
 class Crossings(servers.Story):

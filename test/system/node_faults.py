@@ -23,17 +23,20 @@ TOKEN = "letmein"
 
 
 class VersionProxy(Proxy):
-    """Can report an old Kubo in place of the one behind it."""
+    """Can report an old Kubo in place of the one behind it, or another peer ID on new connections."""
 
-    lies = False
+    lies, other_id = False, None
 
     def relay(self, client, server):
+        other_id = self.other_id
         while True:
             for source in select.select([client, server], [], [])[0]:
                 if not (data := source.recv(65536)):
                     return
                 if source is server and self.lies:
                     data = data.replace(b'{"Version":"0.43.', b'{"Version":"0.42.')
+                if source is server and other_id and self.other_id:
+                    data = re.sub(rb'(?<=\{"ID":")\w+', other_id.encode(), data)
                 (server if source is client else client).sendall(data)
 
 
@@ -150,6 +153,10 @@ def disk(site, broken):
         site.second.ipfs(*site.check()["disk"]["remedy"].split("`")[1].split()[1:])
 
 
+def address(site, broken):
+    site.proxy.other_id = site.first.id if broken else None
+
+
 def block_store(site, broken):
     share_blocks(site.first, site.second, broken)
 
@@ -179,7 +186,7 @@ def version(site, broken):
 
 FAULTS = {"connect": connect, "identity": identity, "import": import_settings, "commands": commands,
           "gateway": gateway, "hash_on_read": hash_on_read, "storage_max": storage_max, "own_gc": own_gc,
-          "version": version, "disk": disk, "block_store": block_store}
+          "version": version, "disk": disk, "block_store": block_store, "address": address}
 
 
 def provoke(site, name):

@@ -219,6 +219,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "nodes have the same peer ID as another repository.",
 		.command = "pinfold node check",
 	},
+	[ATTENTION_NODES_BEHIND_BALANCER] = {
+		.name = "nodes_behind_balancer",
+		.severity = SEVERITY_WARNING,
+		.one = "node has a URL that leads to several Kubo nodes, so its pins land on any of them.",
+		.many = "nodes have a URL that leads to several Kubo nodes, so their pins land on any of them.",
+		.command = "pinfold node check",
+	},
 	[ATTENTION_NODES_IMPORT_DIFFERS] = {
 		.name = "nodes_import_differs",
 		.severity = SEVERITY_WARNING,

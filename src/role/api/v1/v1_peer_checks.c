@@ -13,8 +13,9 @@ void v1_write_checks(struct json_writer *w, const struct node_findings *findings
 	for (enum node_check check = 0; check < NODE_CHECKS; check++) {
 		const struct node_result *r = &findings->results[check];
 		const bool is_stored = r->verdict != VERDICT_NOT_CHECKED || r->detail;
-		const bool is_newer = check == NODE_CHECK_DISK || check == NODE_CHECK_BLOCK_STORE ||
-				      check >= NODE_CHECK_FILESTORE;
+		const bool is_newer = check >= NODE_CHECK_DISK &&
+				      check != NODE_CHECK_REACHABILITY &&
+				      check != NODE_CHECK_PROVIDING;
 
 		if (is_newer && !is_stored) /* earlier releases lack it */
 			continue;
