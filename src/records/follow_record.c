@@ -315,7 +315,8 @@ const struct field follow_fields[] = {
 			  .fields = version_fields)),
 	FIELD("site", field_object, site,
 	      "Of a published name: its `label`, its signed `record` with `target` and `sequence`, "
-	      "the target of a newer `rival` record, and its `domains`.",
+	      "the target of a newer `rival` record, and its `domains`. A domain counts the checks "
+	      "without a TXT record in `misses`, from `missing_since`.",
 	      .fields = site_fields, .is_set = has_label),
 	{ NULL },
 };

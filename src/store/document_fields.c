@@ -93,6 +93,7 @@ const struct field doc_node_checks_fields[] = {
 	{ "import", "The node's settings that decide the CID of an upload." },
 	{ "gaps", "The nodes that it cannot connect to: `peer` and `reason`." },
 	{ "relayed", "Whether the server relays copies between these nodes." },
+	{ "sharers", "Up to eight nodes that use its block store. Absent if there are none." },
 	{ NULL },
 };
 
