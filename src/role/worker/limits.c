@@ -232,7 +232,8 @@ enum fetch_limit limits_grant(struct node *node, const struct task *t,
 
 	if (news->next_bytes == 0 && quota_refuses(node, t))
 		return FETCH_LIMIT_QUOTA;
-	if (news->dag_bytes + bytes > ALLOWANCE_MARGIN_MIN && t->copy.mode == PIN_RECURSIVE &&
+	/* Also for a direct order, because the server may already know of a recursive one. */
+	if (news->dag_bytes + bytes > ALLOWANCE_MARGIN_MIN &&
 	    !limits_ask(node, &t->cid, news->dag_bytes + bytes, &allowance))
 		return FETCH_LIMIT_NONE; /* it asks again later */
 	if (news->dag_bytes + news->next_bytes > allowance.bytes)

@@ -69,6 +69,20 @@ static void a_delivery_stops_at_the_quota_until_that_is_raised(void **state UNUS
 	assert_int_equal(status(r, id), STATUS_PINNED);
 }
 
+/* The server reads the order from the store, so it may know of a wider one than the worker has received. */
+static void a_quota_stops_the_delivery_of_a_dag_to_a_direct_pin(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+
+	set_quota(r, 1);
+	provide(r, 1, 30);
+	fake_kubo_withdraw(r->fake, 0, roles_text(r, 1));
+	roles_pin(r, "ada", 1, &(struct pin_ask){ .direct = true });
+	roles_run(r, US_PER_S);
+	deliver(r, 1);
+	assert_in_range(stored_bytes(r, 1), 1, 6 * MB);
+}
+
 static void many_pins_over_a_quota_take_about_a_tenth_of_the_node(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
@@ -201,6 +215,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_delivery_stops_at_the_quota_until_that_is_raised),
+		cmocka_unit_test(a_quota_stops_the_delivery_of_a_dag_to_a_direct_pin),
 		cmocka_unit_test(many_pins_over_a_quota_take_about_a_tenth_of_the_node),
 		cmocka_unit_test(a_delivery_stops_at_the_room_and_none_starts_beyond_it),
 		cmocka_unit_test(no_quota_limits_the_return_of_lost_content),
