@@ -558,11 +558,11 @@ static void let_go(struct step *s, const struct spot *spot)
 }
 
 /* A worker keeps the DAG if a new request overtakes its reduction.  The record has to follow, or the DAG
- * would stay after that request. */
+ * would stay after that request.  A direct pin of a raw block is a whole copy too. */
 static bool held_in_other_mode(const struct step *s, const struct copy *c)
 {
 	if (c->mode < s->mode)
-		return c->reason == REASON_CHANGED || copy_hides_dag(c);
+		return c->reason == REASON_CHANGED || copy_hides_dag(c) || is_one_block(s);
 	return is_too_wide(s, c);
 }
 

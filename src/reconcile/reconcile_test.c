@@ -3,7 +3,7 @@
  *
  *	requests  "2" replicas, "1-3" rf_min-rf_max, "*" everywhere; then any of
  *	          d direct, e ended, t retry asked, T retry asked by a clock that is ahead,
- *	          ^7 priority, @5 wishes peer 5, :eu,us only these zones
+ *	          ^7 priority, @5 wishes peer 5, :eu,us only these zones, b of one raw block
  *	peers     "3" number; then any of ? suspect, v down, x dead, p paused, d draining,
  *	          f removed, s short of space; :eu its zone
  *	copies    "3P" peer and reported state: Q queued, G being fetched, P pinned, E error,
@@ -140,6 +140,8 @@ static const struct situation moving[] = {
 	{ "zones without peers: the old copy stays", "1:c", "1:a 2:b", "1P", "?1" },
 	{ "zones without peers: no more than the maximum stay", "1:c", "1 2 3", "1P 2P 3P",
 	  "-1 -2 !2 ?1" },
+	{ "a direct pin of a raw block is a whole copy, so it is made to count", "1b:c", "1 2",
+	  "1P 2Pd", "=2 ?1" },
 	{ "the largest maximum decides", "1:c 1-2:d", "1 2 3", "1P 2P 3P", "-1 !1 ?2" },
 	{ "everywhere has no maximum", "*:c", "1 2 3", "1P 2P 3P", "?1" },
 	{ "a draining node loses its excess copy first", "2:c", "1 2 3d", "1P 2P 3P", "-3 ?2" },
@@ -318,6 +320,9 @@ static void parse_request(struct scene *s, const char **p, struct arena *mem)
 		switch (*(*p)++) {
 		case 'd':
 			create->mode = PIN_DIRECT;
+			break;
+		case 'b':
+			create->cid = SLICE_LIT("\x01\x55\x00\x01x");
 			break;
 		case 'e':
 			s->ends[i] = (struct fact){ .kind = FACT_END, .cause = END_BY_OWNER };
