@@ -96,10 +96,12 @@ void batch_add_observed(struct batch *batch, struct slice cid, const struct copy
 
 	half.error = arena_copy(batch->mem, observed->error);
 	for (size_t i = 0; i < item->n_observed; i++) {
-		if (it->observed[i].peer_no == half.peer_no) {
-			copy_merge(&it->observed[i], &half);
+		if (it->observed[i].peer_no != half.peer_no)
+			continue;
+		if (copy_merge(&it->observed[i], &half) ||
+		    half.state_gen >= it->observed[i].state_gen)
 			return;
-		}
+		break; /* it may tell of a pin that an earlier order has made since (picture.c) */
 	}
 	it->observed = arena_grow(batch->mem, it->observed, item->n_observed, &it->observed_cap,
 				  sizeof(half));

@@ -56,6 +56,24 @@ static void of_several_reports_of_a_peer_the_newest_counts_whatever_their_order(
 	assert_int_equal(items[0].observed[1].peer_no, 2);
 }
 
+/* A second worker of the node may have pinned the CID again after the removal. */
+static void a_late_report_of_an_earlier_order_is_kept_behind_the_newest(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct batch *batch = batch_new(mem);
+	const struct replan_item *items;
+	size_t n;
+
+	batch_add_observed(batch, SLICE_LIT("one"),
+			   &(struct copy){ .peer_no = 1, .state_gen = 20, .stamp = 21 });
+	batch_add_observed(batch, SLICE_LIT("one"),
+			   &(struct copy){ .peer_no = 1, .state_gen = 10, .stamp = 11 });
+	items = batch_items(batch, &n);
+	assert_int_equal(items[0].n_observed, 2);
+	assert_int_equal(items[0].observed[0].stamp, 21);
+	assert_int_equal(items[0].observed[1].stamp, 11);
+}
+
 static void many_cids_keep_their_order(void **state UNUSED)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -80,6 +98,7 @@ int main(void)
 		cmocka_unit_test(a_cid_is_there_once_with_all_that_was_said_of_it),
 		cmocka_unit_test(
 			of_several_reports_of_a_peer_the_newest_counts_whatever_their_order),
+		cmocka_unit_test(a_late_report_of_an_earlier_order_is_kept_behind_the_newest),
 		cmocka_unit_test(many_cids_keep_their_order),
 	};
 
