@@ -326,8 +326,8 @@ static const char *why_unplaced(const struct check_step *step, const struct requ
 {
 	static const char *const reasons[] = {
 		"There is no node.",
-		"No node is in its zones, or has its node tags. These may be the defaults of its "
-		"owner.",
+		("No node is in its zones, or has its node tags. These may be the defaults of its "
+		 "owner."),
 		"Every suitable node is paused or draining.",
 		"Every suitable node is down, paused or draining.",
 		"No suitable node has room for it.",
