@@ -31,11 +31,16 @@ bool room_admits(struct node_room room, const struct room_fetch *fetch)
 	       needed < (fetch->was_held ? with_tenth(room.capacity) : room.capacity);
 }
 
+bool room_is_overdrawn(struct node_room room)
+{
+	return room.capacity > 0 && room.used > with_tenth(room.capacity);
+}
+
 bool room_stops(struct node_room room, const struct room_fetch *fetch)
 {
 	if (room.capacity == 0 || room.used <= room.capacity)
 		return false;
-	if (room.used > with_tenth(room.capacity))
+	if (room_is_overdrawn(room))
 		return true;
 	if (fetch->walked <= fetch->before.bytes) /* it only walks the blocks that it had */
 		return false;

@@ -28,6 +28,9 @@ uint64_t room_lacked(const struct room_fetch *fetch);
 /* Whether a fetch may start to ask the network for blocks. */
 bool room_admits(struct node_room room, const struct room_fetch *fetch);
 
+/* Whether the node exceeds even the margin that a repair may use. */
+bool room_is_overdrawn(struct node_room room);
+
 /* Whether a fetch that has just advanced must stop. */
 bool room_stops(struct node_room room, const struct room_fetch *fetch);
 

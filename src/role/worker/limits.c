@@ -240,6 +240,8 @@ enum fetch_limit limits_grant(struct node *node, const struct task *t,
 		return FETCH_LIMIT_QUOTA;
 	if (!is_repair && room_limit_of_delivery(node, t, news))
 		return FETCH_LIMIT_ROOM;
+	if (!is_repair && node->repo_op && room_is_overdrawn(room))
+		return FETCH_LIMIT_NONE; /* it asks again after the measurement */
 	*granted = bytes < allowance.bytes - news->dag_bytes ? bytes
 							     : allowance.bytes - news->dag_bytes;
 	return FETCH_LIMIT_NONE;

@@ -106,6 +106,17 @@ static void a_delivery_stops_at_the_room_and_none_starts_beyond_it(void **state 
 	assert_int_equal(tell(r, 1, (struct delivery_news){ .asks = true }), 0);
 }
 
+static void a_delivery_stops_near_the_room_while_a_measurement_hangs(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
+
+	pin_unprovided(r, 1, 90);
+	fake_kubo_knobs(r->fake, 0)->broken = kubo_kind_name(KUBO_REPO_STAT);
+	fake_kubo_knobs(r->fake, 0)->broken_hangs = true;
+	deliver(r, 1);
+	assert_in_range(stored_bytes(r, 1), 39 * MB, 45 * MB);
+}
+
 static void no_quota_limits_the_return_of_lost_content(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
@@ -218,6 +229,7 @@ int main(void)
 		cmocka_unit_test(a_quota_stops_the_delivery_of_a_dag_to_a_direct_pin),
 		cmocka_unit_test(many_pins_over_a_quota_take_about_a_tenth_of_the_node),
 		cmocka_unit_test(a_delivery_stops_at_the_room_and_none_starts_beyond_it),
+		cmocka_unit_test(a_delivery_stops_near_the_room_while_a_measurement_hangs),
 		cmocka_unit_test(no_quota_limits_the_return_of_lost_content),
 		cmocka_unit_test(nothing_is_granted_that_is_unwanted_or_already_there),
 		cmocka_unit_test(a_pause_is_no_attempt_while_it_lasts),
