@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/alloc.h"
-#include "kubo/self_tests.h"
 
 #define HEADERS                                                               \
 	"Access-Control-Allow-Headers: X-Stream-Output, X-Chunked-Output\r\n" \
@@ -337,10 +336,13 @@ static void stat(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *o
 	}
 }
 
+/* How root_block_parent() of a test block begins (kubo/self_tests.h). */
+#define TEST_PARENT_PREFIX "bafyqasub3avfqriaafkrgq"
+
 /* It has every block intact, but for the test blocks of other nodes. */
 static void dag_export(struct fake_rpc *rpc UNUSED, struct fake_answer *answer, struct buf *out)
 {
-	if (slice_starts_with(slice_str(answer->cid), TEST_BLOCK_PREFIX))
+	if (slice_starts_with(slice_str(answer->cid), TEST_PARENT_PREFIX))
 		answer_failure(out, "block was not found locally (offline)");
 	else
 		answer_json(out, "a CAR\n");

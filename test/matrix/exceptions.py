@@ -25,8 +25,9 @@ TABLE = (
     Deviation(CLOSING, "Leaver: shared content", UNCHANGED, "Another owner has pinned it."),
 )
 
-# A process reports these after three of its own hourly runs.  The probe of the invoices compares their cause instead.
-DELAYED_ITEMS = frozenset({"invoices_failing"})
+# These appear only after some time: three hourly runs of a process, or five minutes without a node.  The probes of the
+# invoices and of kept content compare their causes instead.
+DELAYED_ITEMS = frozenset({"invoices_failing", "pins_unplaced"})
 
 # No probe can leave these kinds in a store: each lasts only while one order, repair or process is under way.
 TRANSIENT_KINDS = ("failing_jobs", "offsite_order", "recount", "reconciliation")
