@@ -120,6 +120,9 @@ static void one_reply_changes_one_result(void **state UNUSED)
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct node_findings f = { .peer = 2 };
 
+		/* Other functions judge these two. */
+		f.results[NODE_CHECK_ADDRESS].verdict = VERDICT_OK;
+		f.results[NODE_CHECK_BLOCK_STORE].verdict = VERDICT_OK;
 		answer_as_a_sound_node(calls);
 		answer(&calls[cases[i].probe], cases[i].code, cases[i].text);
 		verdicts_judge(&(struct verdict_facts){ .replies = calls, .has_gateway = true },
@@ -130,6 +133,21 @@ static void one_reply_changes_one_result(void **state UNUSED)
 				fail_msg("case %zu: %s", i, node_check_name(check));
 		assert_non_null(strstr(f.results[cases[i].check].detail, cases[i].says));
 	}
+}
+
+static void one_answer_of_another_node_fails_the_address(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct peer_row peer = { .peer_no = 2, .peer_id = SLICE_LIT("own") };
+	struct batch_call calls[PROBE_ID_CALLS];
+
+	for (size_t i = 0; i < PROBE_ID_CALLS; i++)
+		answer(&calls[i], ERR_UNAVAILABLE, "no answer");
+	assert_int_equal(verdicts_judge_address(calls, &peer, mem).verdict, VERDICT_NOT_CHECKED);
+	answer(&calls[0], ERR_NONE, "{\"ID\":\"own\"}");
+	assert_int_equal(verdicts_judge_address(calls, &peer, mem).verdict, VERDICT_OK);
+	answer(&calls[PROBE_ID_CALLS - 1], ERR_NONE, "{\"ID\":\"other\"}");
+	assert_int_equal(verdicts_judge_address(calls, &peer, mem).verdict, VERDICT_FAILED);
 }
 
 static void an_old_version_on_loopback_without_routing_is_a_note(void **state UNUSED)
@@ -212,6 +230,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_reply_changes_one_result),
+		cmocka_unit_test(one_answer_of_another_node_fails_the_address),
 		cmocka_unit_test(an_old_version_on_loopback_without_routing_is_a_note),
 		cmocka_unit_test(a_storage_max_within_the_reserve_is_noted),
 		cmocka_unit_test(a_server_may_probe_but_not_change_or_read_secrets),

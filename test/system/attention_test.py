@@ -146,27 +146,28 @@ class Content(Installation):
         self.nodes[0].fault("none")
 
 
+def serve_on_failing_disk(test):
+    """Returns the server, and the switch of test/lib/fail_writes.c."""
+    switch = test.dir / "disk"
+
+    def with_failing_disk(p):  # the log passes through a pipe, which the full disk spares
+        preload = [f"LD_PRELOAD={FAIL_WRITES}", f"PINFOLD_FAIL_WRITES={switch}"]
+        p.command = ["bash", "-c", 'exec 2> >(cat); exec env "$@"', "bash", *preload, *p.command]
+
+    return test.serve(prepare=with_failing_disk), switch
+
+
 @scenarios
 class Service(Installation):
-    def serve_on_failing_disk(self):
-        """Returns the server, and the switch of test/lib/fail_writes.c."""
-        switch = self.dir / "disk"
-
-        def with_failing_disk(p):  # the log passes through a pipe, which the full disk spares
-            preload = [f"LD_PRELOAD={FAIL_WRITES}", f"PINFOLD_FAIL_WRITES={switch}"]
-            p.command = ["bash", "-c", 'exec 2> >(cat); exec env "$@"', "bash", *preload, *p.command]
-
-        return self.serve(prepare=with_failing_disk), switch
-
     def store_disk_low(self):
-        _, switch = self.serve_on_failing_disk()
+        _, switch = serve_on_failing_disk(self)
         switch.write_text("low")
         yield "It is 99% full, and has 100"
         switch.unlink()
         self.as_printed()
 
     def store_read_only(self):
-        p, switch = self.serve_on_failing_disk()
+        p, switch = serve_on_failing_disk(self)
         switch.write_text("full")
         until(lambda: p.ask("POST", "/v1/pins", {"cid": cid_of("refused")}).status == 507, "a write is refused")
         yield "No space left"
