@@ -127,6 +127,12 @@ static inline enum copy_state copy_state(const struct copy *c)
 	return c->state_gen == c->gen ? (enum copy_state)c->state : COPY_QUEUED;
 }
 
+/* Whether one report answers an earlier order than another. */
+static inline bool copy_answers_earlier_order(const struct copy *report, const struct copy *other)
+{
+	return report->state_gen < other->state_gen;
+}
+
 /* Nothing is left to do: pinned and desired, or unpinned and not desired. */
 static inline bool copy_settled(const struct copy *c)
 {

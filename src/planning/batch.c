@@ -99,7 +99,7 @@ void batch_add_observed(struct batch *batch, struct slice cid, const struct copy
 		if (it->observed[i].peer_no != half.peer_no)
 			continue;
 		if (copy_merge(&it->observed[i], &half) ||
-		    half.state_gen >= it->observed[i].state_gen)
+		    !copy_answers_earlier_order(&half, &it->observed[i]))
 			return;
 		break; /* it may tell of a pin that an earlier order has made since (picture.c) */
 	}

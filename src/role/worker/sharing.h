@@ -29,6 +29,7 @@ struct sharing {
 
 struct node;
 
+/* Starts the search.  Its result is ready when the phase is SHARING_DONE again. */
 void sharing_begin(struct node *node);
 
 /* Takes the reply to a report that has asked for the other peers. */
