@@ -566,16 +566,26 @@ static bool held_in_other_mode(const struct step *s, const struct copy *c)
 	return is_too_wide(s, c);
 }
 
+/* A whole stray on a paused or draining node is charged without an order, but only within the request's maximum. */
+static bool is_uncharged_stray(const struct step *s, const struct demand *d,
+			       const struct spot *spot)
+{
+	const struct copy_need need = { .mode = s->mode, .is_one_block = is_one_block(s) };
+
+	if (!is_resting_survivor(spot) || !copy_use(spot->copy, need).is_charged)
+		return false;
+	return !d->keeps_only && copy_is_excess(d->rf_max, false, count_good(s, d, spot));
+}
+
 /* A stray that a request may need for long gets a record, so that it is measured and charged (R14). */
 static bool is_needed_stray(const struct step *s, const struct spot *spot)
 {
-	bool needed = false;
-
-	for (size_t k = 0; k < s->n_demands; k++)
-		needed |= !s->demands[k].has_minimum;
-	if (!needed || s->view->restored)
+	if (!is_stray(spot) || s->view->restored)
 		return false;
-	return is_stray(spot) && can_revive(s, spot);
+	for (const struct demand *d = s->demands; d < s->demands + s->n_demands; d++)
+		if (!d->has_minimum && (can_revive(s, spot) || is_uncharged_stray(s, d, spot)))
+			return true;
+	return false;
 }
 
 /* A copy that has no place any more but is needed until others are pinned. */
