@@ -327,7 +327,9 @@ static struct node_needs needs_of(const struct upload *u)
 		.zones = u->prospect.settings.zones,
 		.tags = u->prospect.settings.peer_tags,
 		.preferred = allocations.n > 0 ? allocations : u->prospect.predecessor_nodes,
-		.bytes = upload_stores_nothing(u) ? 0 : u->request.announced_bytes + 1
+		.bytes = upload_stores_nothing(u) ? 0 : u->request.announced_bytes + 1,
+		/* The requests of a delta upload differ in size, and must reach the same node. */
+		.is_exact = u->request.announced_bytes > 0 && !u->request.options.delta,
 	};
 }
 

@@ -5,12 +5,14 @@
 
 #include "base/alloc.h"
 #include "base/rand.h"
-#include "reconcile/placement.h"
+#include "reconcile/weights.h"
 
 #define RECENT_REPORT_US (20 * US_PER_S) /* above the default of worker.report */
 #define ARRIVAL_US       (2 * US_PER_S)
 #define ARRIVAL_POLL_US  (50 * US_PER_MS)
-#define FEW_UPLOADS      4 /* a worker of an earlier release has room for so many on each of its nodes */
+#define ROOMY_TIMES \
+	16 /* as much free space as an upload needs; several may come before a measurement */
+#define FEW_UPLOADS 4 /* a worker of an earlier release has room for so many on each of its nodes */
 
 struct node_pool {
 	struct nodes *nodes;
@@ -58,13 +60,44 @@ static bool qualifies(const struct peer_row *peer, const struct node_needs *need
 	       (needs->zones.n == 0 || slice_list_has(needs->zones, peer->zone));
 }
 
-static bool is_better(const struct peer_row *a, const struct peer_row *b,
+/* The peers as placement sees them, numbered by their index. */
+static struct place_peer *weigh(const struct peer_row *peers, size_t n,
+				const struct node_needs *needs, struct arena *mem)
+{
+	struct place_peer *places = arena_new_array(mem, struct place_peer, n);
+
+	for (size_t i = 0; i < n; i++) {
+		const struct peer_row *p = &peers[i];
+		const bool is_usable = qualifies(p, needs) && p->down_reason.len == 0;
+
+		places[i] = (struct place_peer){ .peer_no = (uint32_t)i,
+						 .peer_id = p->peer_id,
+						 .zone = p->zone,
+						 .health = is_usable ? HEALTH_UP : HEALTH_DEAD,
+						 .free_bytes = p->free_bytes,
+						 .capacity_bytes = p->capacity_bytes };
+	}
+	weights_set(places, n, mem);
+	return places;
+}
+
+/* Lower is better.  An upload cannot move to another node, so only one that surely fits goes by the nodes' fill. */
+static unsigned fill_rank(const struct place_peer *peer, const struct node_needs *needs)
+{
+	const bool fits = needs->is_exact && peer->free_bytes / ROOMY_TIMES >= needs->bytes;
+
+	return fits ? peer->weight.fill_steps : UINT8_MAX;
+}
+
+static bool is_better(const struct place_peer *a, const struct place_peer *b,
 		      const struct node_needs *needs)
 {
 	bool preferred = slice_list_has(needs->preferred, a->peer_id);
 
 	if (preferred != slice_list_has(needs->preferred, b->peer_id))
 		return preferred;
+	if (fill_rank(a, needs) != fill_rank(b, needs))
+		return fill_rank(a, needs) < fill_rank(b, needs);
 	return a->free_bytes > b->free_bytes;
 }
 
@@ -90,6 +123,7 @@ static void borrow_best(const struct node_pool *pool, struct node_loan *loan,
 			const struct node_needs *needs, const struct peer_row *peers, size_t n,
 			bool faulty, struct arena *mem)
 {
+	const struct place_peer *places = weigh(peers, n, needs, mem);
 	bool *tried = arena_new_array(mem, bool, n);
 
 	while (!loan->link) {
@@ -97,7 +131,7 @@ static void borrow_best(const struct node_pool *pool, struct node_loan *loan,
 
 		for (size_t i = 0; i < n; i++)
 			if (!tried[i] && qualifies(&peers[i], needs) &&
-			    (!best || is_better(&peers[i], best, needs)))
+			    (!best || is_better(&places[i], &places[best - peers], needs)))
 				best = &peers[i];
 		if (!best)
 			return;
@@ -136,7 +170,8 @@ static void borrow_or_wait(struct node_pool *pool, struct node_loan *loan,
 	for (int64_t slept = 0; slept < ARRIVAL_US; slept += ARRIVAL_POLL_US) {
 		borrow_best(pool, loan, needs, peers, n, false, mem);
 		/* The command that fails on such a node may not be needed. */
-		borrow_best(pool, loan, needs, peers, n, true, mem);
+		if (!loan->link)
+			borrow_best(pool, loan, needs, peers, n, true, mem);
 		if (loan->link || clock_mono_us(pool->clock) >= until ||
 		    !expects_node(pool, needs, peers, n))
 			return;
@@ -184,7 +219,7 @@ static struct place_result place_further(const struct node_pool *pool,
 					 struct further_needs further, const struct peer_row *first,
 					 const struct peer_row *peers, size_t n, struct arena *mem)
 {
-	struct place_peer *places = arena_new_array(mem, struct place_peer, n);
+	struct place_peer *places = weigh(peers, n, needs, mem);
 	struct place_held *held = arena_new_array(mem, struct place_held, n);
 	const bool is_busy = slots_held(pool->uploads) > FEW_UPLOADS;
 	struct place_ask ask = { .replicas = (int32_t)further.n + 1,
@@ -200,12 +235,7 @@ static struct place_result place_further(const struct node_pool *pool,
 		const bool is_usable =
 			p == first || (qualifies(p, needs) && may_be_further(pool, p, is_busy));
 
-		places[i] = (struct place_peer){ .peer_no = (uint32_t)i,
-						 .peer_id = p->peer_id,
-						 .zone = p->zone,
-						 .health = is_usable ? HEALTH_UP : HEALTH_DEAD,
-						 .free_bytes = p->free_bytes,
-						 .capacity_bytes = p->capacity_bytes };
+		places[i].health = is_usable ? HEALTH_UP : HEALTH_DEAD;
 	}
 	held[first - peers].hold = HOLD_PINNED;
 	rand_init_system(&rand);

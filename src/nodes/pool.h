@@ -21,6 +21,7 @@ struct node_needs { /* zero: any node */
 	struct slice_list zones, tags;
 	struct slice_list preferred; /* peer ids */
 	uint64_t bytes;              /* of free space */
+	bool is_exact;               /* no more than those are written */
 	uint32_t avoided;            /* the peer that is the last choice */
 };
 
@@ -37,7 +38,7 @@ struct node_loan {
 	struct slot slot;
 };
 
-/* Borrows an active node: a preferred one, else the one with the most free space.  `mem` must stay
+/* Borrows an active node: a preferred one, else the one with the most free space among the least full.  `mem` must stay
  * until the loan is returned.  Waits up to 2 s for a node that has just been reported up. */
 bool node_pool_borrow(struct node_pool *pool, const struct node_needs *needs, struct arena *mem,
 		      struct node_loan *out, struct err *err) MUST_CHECK;

@@ -45,6 +45,7 @@ static bool read_view(const struct node_source *s, struct node_view *view, struc
 	if (s->throttles && !throttles_refresh(s->throttles, err))
 		return false;
 	reservations_see(s->reservations, &view->peers);
+	reservations_weigh(s->reservations, view->peers.at, view->peers.n, mem);
 	view->n_zones = shortlist_count_zones(view->peers.at, view->peers.n, mem);
 	return true;
 }

@@ -6,6 +6,7 @@
 #include "base/alloc.h"
 #include "model/cid.h"
 #include "reconcile/reserve.h"
+#include "reconcile/weights.h"
 
 #define CHANGES 1024 /* that are kept; a caller that has missed more is told of all peers */
 #define PAUSE   9    /* times as long as a call took, before the next */
@@ -17,6 +18,7 @@ struct room { /* of a peer */
 	int64_t measured_at;     /* by its worker's clock, as all times here */
 	struct reserve promised; /* to copies on their way */
 	struct reserve recent;   /* of that, by this process since the peer was last counted */
+	uint64_t backlog;        /* as the last round has counted it */
 	struct arrived {         /* copies that came and may not be in free_bytes yet: those known
 				    before that was told, and since */
 		struct reserve space;
@@ -41,6 +43,7 @@ struct reservations {
 		uint32_t peer_no;   /* peers before it are counted */
 		struct cid to;      /* and of its copies those up to here */
 		struct reserve met; /* by them */
+		uint64_t backlog;   /* likewise */
 	} round;
 };
 
@@ -224,6 +227,7 @@ static void end(struct reservations *r, bool over, int64_t began)
 static void meet(struct reservations *r, const struct peer_open *rows, size_t n, bool last,
 		 struct reserve deferred)
 {
+	const int64_t old_us = clock_wall_us(r->clock) - BACKLOG_AGE_US;
 	struct round *round = &r->round;
 
 	pthread_mutex_lock(&r->lock);
@@ -231,6 +235,7 @@ static void meet(struct reservations *r, const struct peer_open *rows, size_t n,
 		if (!rows[i].desired)
 			continue;
 		reserve_promise(&round->met, rows[i].size, false);
+		round->backlog += rows[i].attempts == 0 && rows[i].since <= old_us;
 		if (!r->known) /* rather too much than too little until the peer's end */
 			reserve_promise(&room_of(r, round->peer_no)->promised, rows[i].size, false);
 	}
@@ -238,6 +243,7 @@ static void meet(struct reservations *r, const struct peer_open *rows, size_t n,
 		reserve_add(&round->met, &deferred);
 		room_of(r, round->peer_no)->promised = round->met;
 		room_of(r, round->peer_no)->recent = deferred;
+		find_room(r, round->peer_no)->backlog = round->backlog;
 		*round = (struct round){ .peer_no = round->peer_no + 1 };
 	} else {
 		round->to.len = (uint8_t)rows[n - 1].cid.len;
@@ -310,6 +316,18 @@ bool reservations_tell(struct reservations *r, struct peers *peers, struct err *
 		return false;
 	reservations_tell_counted(r, peers);
 	return true;
+}
+
+void reservations_weigh(struct reservations *r, struct place_peer *peers, size_t n,
+			struct arena *mem)
+{
+	if (r) {
+		pthread_mutex_lock(&r->lock);
+		for (size_t i = 0; i < n; i++)
+			peers[i].backlog = find_room(r, peers[i].peer_no)->backlog;
+		pthread_mutex_unlock(&r->lock);
+	}
+	weights_set(peers, n, mem);
 }
 
 /* ---- changes ------------------------------------------------------------------------- */

@@ -50,6 +50,10 @@ bool reservations_tell(struct reservations *r, struct peers *peers, struct err *
 /* The same from what has been counted so far, without reading the store. */
 void reservations_tell_counted(struct reservations *r, struct peers *peers);
 
+/* Sets the peers' backlogs as they were last counted, and then their weights.  Without `r` they have no backlog. */
+void reservations_weigh(struct reservations *r, struct place_peer *peers, size_t n,
+			struct arena *mem);
+
 struct copies_change { /* of a CID: those in the store, and those that it is to have */
 	struct slice cid;
 	const struct copy *from, *to;

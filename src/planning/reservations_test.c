@@ -18,7 +18,7 @@ enum { MANY = RESERVATIONS_PAGE + 100 };
 
 struct world {
 	struct test_store s;
-	struct clock clock; /* each look at it takes `look_us` */
+	struct clock clock; /* each look at its steady time takes `look_us` */
 	int64_t mono, look_us;
 	struct reservations *reservations;
 	struct place_peer at[2];
@@ -33,12 +33,17 @@ static int64_t look(struct clock *clock)
 	return w->mono += w->look_us;
 }
 
+static int64_t wall(struct clock *clock UNUSED)
+{
+	return NOW;
+}
+
 static int set_up(void **state)
 {
 	static struct world world;
 	struct world *w = &world;
 
-	*w = (struct world){ .clock = { look, look },
+	*w = (struct world){ .clock = { .mono_us = look, .wall_us = wall },
 			     .peers = { .at = w->at, .rows = w->rows, .n = 2 } };
 	for (unsigned i = 0; i < 2; i++) {
 		w->at[i] = (struct place_peer){ .peer_no = i + 1, .capacity_bytes = FREE };

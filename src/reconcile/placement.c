@@ -1,8 +1,11 @@
 #include "reconcile/placement.h"
 
 #include <assert.h>
+#include <math.h>
 
 #include "base/attr.h"
+
+#define STEP_BITS 3 /* each step of a demotion divides the weight by 8 */
 
 enum peer_health peer_health(int64_t last_seen_us, int64_t now_us,
 			     const struct health_policy *policy)
@@ -68,12 +71,34 @@ uint64_t place_score(uint64_t seed, uint32_t peer_no)
 	return score_of(mix(seed), peer_no);
 }
 
-size_t place_next_above(uint64_t seed, uint64_t score, const struct place_peer *peers, size_t from,
+/* Maps a hash to the open interval from 0 to 1, the highest hash to the lowest number. */
+static double shortfall_of(uint64_t hash)
+{
+	return ((double)(~hash >> 12) + 0.5) * 0x1p-52;
+}
+
+static double size_of(const struct place_peer *peer)
+{
+	return peer->weight.size > 0 ? peer->weight.size : 1;
+}
+
+/* A peer has the highest score with a probability that is proportional to its weight. */
+static double weighted_score(uint64_t seed, const struct place_peer *peer, bool is_demoted)
+{
+	const int steps = is_demoted ? peer->weight.fill_steps + peer->weight.backlog_steps : 0;
+	const double weight = size_of(peer) / (double)(1 << STEP_BITS * steps);
+
+	return weight / -log1p(-shortfall_of(place_score(seed, peer->peer_no)));
+}
+
+/* -ln(1 - x) is at least x, so this needs no logarithm. */
+size_t place_next_above(uint64_t seed, double score, const struct place_peer *peers, size_t from,
 			size_t n)
 {
 	const uint64_t mixed_seed = mix(seed);
 
-	while (from < n && score_of(mixed_seed, peers[from].peer_no) <= score)
+	while (from < n && size_of(&peers[from]) <=
+				   score * shortfall_of(score_of(mixed_seed, peers[from].peer_no)))
 		from++;
 	return from;
 }
@@ -153,7 +178,7 @@ struct candidate {
 	int grade;      /* by what is there; lower is better */
 	unsigned crowd; /* copies picked so far in its zone */
 	bool wished, roomy, shared, left;
-	uint64_t score;
+	double score;
 };
 
 static bool better(const struct candidate *a, const struct candidate *b)
@@ -221,7 +246,8 @@ static struct candidate candidate(const struct place_ask *ask, const struct plac
 		.roomy = ask->rebalance || held.hold == HOLD_MOVED || is_roomy(ask, peer),
 		.shared = held.shared,
 		.left = may_have_blocks(ask, peer, held.hold) && !ask->rebalance,
-		.score = place_score(ask->seed, peer->peer_no),
+		.score =
+			weighted_score(ask->seed, peer, !ask->rebalance && !place_holds(held.hold)),
 	};
 }
 

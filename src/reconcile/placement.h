@@ -2,8 +2,8 @@
  * placement.h -- which peers should hold a CID.  Pure and deterministic.
  *
  * Peers are ranked for each CID by rendezvous hashing (Thaler, Ravishankar 1998):
- * score = hash(CID, peer), best first.  So every planner ranks alike without
- * talking, load spreads evenly, and when a peer comes or goes only the copies
+ * score = weight / -ln(hash(CID, peer)), best first; see weights.h.  So every planner ranks alike without
+ * talking, copies spread by capacity, and when a peer comes or goes only the copies
  * that must move do.  Peers are picked one after the other, each time the best by
  *
  *	1. what is there: a pinned copy, a copy on its way, nothing, a copy that
@@ -15,7 +15,7 @@
  *	4. a peer that has room yet when all copies on their way are there
  *	5. a peer that another request for the CID has picked (fewer copies in all)
  *	6. a peer that probably has blocks already, of an earlier copy or of the previous version
- *	7. the better score
+ *	7. the better score; for a new copy outside a rebalance, that of the demoted weight
  *
  * A peer that would not be picked may be left out without changing the others:
  * that is why deciding twice gives the same.
@@ -56,6 +56,11 @@ struct reserve {         /* space that is promised to copies on their way: reser
 	uint64_t coming; /* how many others there are */
 };
 
+struct place_weight { /* see weights.h; zero: an average peer */
+	double size;  /* its capacity over the mean */
+	uint8_t fill_steps, backlog_steps;
+};
+
 struct place_peer { /* all that placement may know of a peer */
 	uint32_t peer_no;
 	struct slice peer_id;   /* text; what `allocations` name */
@@ -66,6 +71,8 @@ struct place_peer { /* all that placement may know of a peer */
 	uint64_t free_bytes; /* 0 and capacity 0: not known, not limited */
 	uint64_t capacity_bytes;
 	struct reserve reserved;
+	uint64_t backlog; /* copies that have waited for their first attempt for BACKLOG_AGE_US */
+	struct place_weight weight;
 	bool unreachable; /* its worker reports that it does not answer, perhaps only since a moment */
 	bool allow_fewer; /* its drain may leave requests below their minimum: see drain.h */
 };
@@ -113,7 +120,7 @@ struct place_held {
 
 struct place_others { /* what is known of peers that were left out of the list; they hold nothing */
 	bool exist;
-	uint64_t score; /* none of them has a higher one */
+	double score;   /* none of them has a higher one */
 	size_t n_zones; /* of all peers, or more */
 };
 
@@ -139,11 +146,11 @@ struct place_result {
 	bool uncertain;                     /* one of ask.others might have been chosen */
 };
 
-/* The score of one peer; exposed for tests. */
+/* The hash that orders peers of equal weight, highest first; exposed for tests. */
 uint64_t place_score(uint64_t seed, uint32_t peer_no);
 
-/* The index of the first peer from `from` on whose score is above `score`; `n` if there is none. */
-size_t place_next_above(uint64_t seed, uint64_t score, const struct place_peer *peers, size_t from,
+/* The index of the first peer from `from` on whose score may be above `score`; `n` if there is none. */
+size_t place_next_above(uint64_t seed, double score, const struct place_peer *peers, size_t from,
 			size_t n);
 
 /* A copy is wanted there now. */

@@ -57,7 +57,7 @@ struct world {
 	struct rand_seeded rand;
 	struct reconcile_policy policy;
 	int64_t now, wake;
-	bool faulty;
+	bool faulty, weighs;
 	struct node nodes[NODES];
 	size_t n_nodes;
 	struct row rows[NODES], backup[NODES]; /* by node */
@@ -198,6 +198,18 @@ struct seen { /* a view and what it points to */
 	struct reconcile_view view;
 };
 
+/* Each plan is that of another server.  One has other figures, and one of an earlier release has none. */
+static struct place_weight any_weight(struct world *w)
+{
+	const uint64_t dice = w->weighs ? roll(w, 2 * 9 * 8) : 0;
+
+	if (dice % 2 == 0)
+		return (struct place_weight){ 0 };
+	return (struct place_weight){ .size = (double)(1 << dice / 18) / 16,
+				      .fill_steps = (uint8_t)(dice / 2 % 3),
+				      .backlog_steps = (uint8_t)(dice / 6 % 3) };
+}
+
 static struct seen look(struct world *w)
 {
 	struct seen seen = { .view = { .now_us = w->now, .seed = 42 } };
@@ -215,6 +227,7 @@ static struct seen look(struct world *w)
 		node->peer.health = peer_health(node->last_seen, w->now, &health);
 		node->peer.capacity_bytes = 100;
 		node->peer.free_bytes = node->full ? 0 : 100;
+		node->peer.weight = any_weight(w);
 		seen.peers[seen.view.n_peers++] = node->peer;
 		if (!w->rows[i].there)
 			continue;
@@ -748,6 +761,19 @@ static void the_world_comes_to_rest_with_what_was_asked_for(void **state UNUSED)
 	xfree(w);
 }
 
+static void servers_that_weigh_differently_leave_no_extra_copy(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct world *w = xmalloc(sizeof(*w));
+
+	for (uint64_t seed = 1; seed <= WORLDS / 2; seed++) {
+		world_init(w, seed);
+		w->weighs = true;
+		run(w, mem);
+	}
+	xfree(w);
+}
+
 /*
  * Whatever is shown.
  */
@@ -867,6 +893,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_world_comes_to_rest_with_what_was_asked_for),
+		cmocka_unit_test(servers_that_weigh_differently_leave_no_extra_copy),
 		cmocka_unit_test(garbage_never_breaks_a_promise),
 	};
 	return cmocka_run_group_tests_name("reconcile/reconcile_world", tests, NULL, NULL);

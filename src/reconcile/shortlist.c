@@ -1,5 +1,6 @@
 #include "reconcile/shortlist.h"
 
+#include <math.h>
 #include <stdlib.h>
 
 #define FEW_PEERS 8  /* a shortlist would save nothing */
@@ -45,10 +46,10 @@ static size_t next_holder(const struct reconcile_view *v, size_t *copy)
 	return v->n_peers;
 }
 
-static size_t next_scored(const struct reconcile_view *v, uint64_t score, size_t from)
+static size_t next_scored(const struct reconcile_view *v, double score, size_t from)
 {
-	return score == UINT64_MAX ? v->n_peers
-				   : place_next_above(v->seed, score, v->peers, from, v->n_peers);
+	return isinf(score) ? v->n_peers
+			    : place_next_above(v->seed, score, v->peers, from, v->n_peers);
 }
 
 /* The view with the peers that have a copy or a score above others.score. */
@@ -90,12 +91,12 @@ struct reconcile_plan shortlist_step(const struct reconcile_view *view, size_t n
 				     const struct reconcile_policy *policy, struct arena *mem)
 {
 	const size_t n = view->n_peers;
-	struct place_others others = { true, UINT64_MAX, n_zones };
+	struct place_others others = { .exist = true, .score = INFINITY, .n_zones = n_zones };
 	struct reconcile_plan plan;
 	bool done = n > FEW_PEERS && plans_with(view, others, policy, mem, &plan);
 
 	if (!done && n > 2 * SCORED) {
-		others.score = UINT64_MAX - UINT64_MAX / n * SCORED;
+		others.score = (double)n / SCORED; /* the mean weight is 1 */
 		done = plans_with(view, others, policy, mem, &plan);
 	}
 	if (!done)

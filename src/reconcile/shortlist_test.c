@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/rand.h"
 #include "reconcile/shortlist.h"
+#include "reconcile/weights.h"
 
 #define NOW_US     (20000 * US_PER_DAY)
 #define COPIES_MAX 6
@@ -49,18 +50,23 @@ static void make_peers(struct world *w, size_t n)
 	struct place_peer *peers = arena_new_array(w->mem, struct place_peer, n);
 	const unsigned zones = 1 + below(w, 4);
 
-	for (unsigned i = 0; i < n; i++)
+	for (unsigned i = 0; i < n; i++) {
+		const uint64_t capacity = 1000 << below(w, 5);
+
 		peers[i] = (struct place_peer){
 			.peer_no = 2 * i + 1,
 			.peer_id = name(w, i),
 			.zone = name(w, i == 7 && unusual(w) ? 9 : below(w, zones)),
 			.health = unusual(w) ? below(w, HEALTH_DEAD + 1) : HEALTH_UP,
 			.wish = unusual(w) ? below(w, PLACE_FORGOTTEN + 1) : PLACE_ACTIVE,
-			.capacity_bytes = 1000,
-			.free_bytes = unusual(w) ? below(w, 200) : 1000,
+			.capacity_bytes = capacity,
+			.free_bytes = unusual(w) ? below(w, 200) : capacity,
+			.backlog = unusual(w) ? below(w, 200) : 0,
 			.reserved.coming = unusual(w) ? below(w, 20) : 0,
 			.allow_fewer = unusual(w),
 		};
+	}
+	weights_set(peers, n, w->mem);
 	w->view.peers = peers;
 	w->view.n_peers = n;
 }

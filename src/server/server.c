@@ -437,6 +437,7 @@ static void make_api(struct server *s)
 		.sole_since_us = sole_since_us,
 		.peer_up_us = c->peer.suspect_us,
 		.peer_watch = s->watch,
+		.reservations = s->reservations,
 		.calls_per_owner = listeners_calls_per_owner(s),
 		.readiness = &s->readiness,
 		.metrics = s->metrics,

@@ -85,6 +85,9 @@ void sim_make_content(struct sim *sim)
 		sim_provide_root(sim, SIM_CIDS - 1);
 	if (sim->shape.limited)
 		sim_make_limits(sim);
+	else if (!sim->scenario && sim->seed % 13 >= 10) /* the nodes differ in size */
+		for (unsigned n = 0; n < SIM_NODES; n++)
+			fake_kubo_knobs(sim->kubos, n)->storage_max = UINT64_C(1) << (40 + n);
 	if (sim->shape.relays)
 		sim_make_relayed(sim);
 }

@@ -23,6 +23,7 @@ struct delegates {
 	struct clock *clock;
 	int64_t up_us;
 	struct peer_watch *watch;
+	struct reservations *reservations;
 	pthread_mutex_t lock; /* of what follows, and of its use */
 	struct arena *mem, *scratch;
 	struct known *known;
@@ -44,9 +45,11 @@ struct delegates *delegates_new(struct store *store, struct clock *clock, int64_
 	return d;
 }
 
-void delegates_follow(struct delegates *delegates, struct peer_watch *watch)
+void delegates_follow(struct delegates *delegates, struct peer_watch *watch,
+		      struct reservations *reservations)
 {
 	delegates->watch = watch;
+	delegates->reservations = reservations;
 }
 
 void delegates_free(struct delegates *delegates)
@@ -113,6 +116,7 @@ bool delegates_refresh(struct delegates *delegates, struct err *err)
 				.capacity_bytes = rows[i].capacity_bytes,
 			};
 	}
+	reservations_weigh(d->reservations, up, n_up, mem);
 	pthread_mutex_lock(&d->lock);
 	arena_free(d->mem);
 	d->mem = TAKE(mem);

@@ -17,7 +17,7 @@
 #pragma once
 
 #include "base/clock.h"
-#include "service/peers.h"
+#include "planning/reservations.h"
 #include "store/store.h"
 #include "json/json_writer.h"
 
@@ -27,8 +27,10 @@ struct delegates;
 struct delegates *delegates_new(struct store *store, struct clock *clock, int64_t up_us);
 void delegates_free(struct delegates *delegates); /* NULL is fine */
 
-/* Before any other call: lets the watch decide which peers are up. */
-void delegates_follow(struct delegates *delegates, struct peer_watch *watch);
+/* Before any other call: lets the watch decide which peers are up, and the reservations which have a backlog.  Both
+ * may be NULL. */
+void delegates_follow(struct delegates *delegates, struct peer_watch *watch,
+		      struct reservations *reservations);
 
 /* Reads the peers again if what is known of them is more than a second old. */
 bool delegates_refresh(struct delegates *delegates, struct err *err) MUST_CHECK;

@@ -19,6 +19,7 @@ struct fixture {
 	struct test_store s;
 	struct delegates *delegates;
 	struct buf json;
+	uint64_t capacity_bytes; /* of the peers that are added */
 };
 
 static int setup(void **state)
@@ -57,6 +58,7 @@ static void add_peer(struct fixture *f, unsigned n, int64_t ago)
 	addresses[1] = slice_str(public);
 	row.addresses = (struct slice_list){ .at = addresses, .n = 2 };
 	row.last_seen = f->s.now - ago;
+	row.capacity_bytes = row.free_bytes = f->capacity_bytes;
 	row.zone = n % 2 ? SLICE_LIT("odd") : SLICE_LIT("even");
 	if (!store_peer_no(f->s.store, slice_str(id), &row.peer_no, &err) ||
 	    !store_peer_report(f->s.store, &row, &err) || !store_peer_wish(f->s.store, &row, &err))
@@ -137,6 +139,20 @@ static void before_they_are_assigned_those_are_named_that_will_be(void **state)
 		assert_int_equal(names(json, i), i % 2 == 0);
 }
 
+static void the_guess_follows_the_capacities(void **state)
+{
+	struct fixture *f = *state;
+	uint8_t cid[36] = { 0x01, 0x55, 0x12, 0x20 };
+	const struct owner_pin pin = pin_of(cid, 1);
+
+	f->capacity_bytes = 1000;
+	add_peer(f, 1, 0);
+	f->capacity_bytes = 1000000000;
+	add_peer(f, 2, 0);
+	for (; cid[4] < 20; cid[4]++)
+		assert_false(names(written(f, &pin, NULL, 0), 1));
+}
+
 static void where_nobody_is_up_any_peer_is_better_than_none(void **state)
 {
 	struct fixture *f = *state;
@@ -194,6 +210,7 @@ int main(void)
 						setup, teardown),
 		cmocka_unit_test_setup_teardown(
 			before_they_are_assigned_those_are_named_that_will_be, setup, teardown),
+		cmocka_unit_test_setup_teardown(the_guess_follows_the_capacities, setup, teardown),
 		cmocka_unit_test_setup_teardown(where_nobody_is_up_any_peer_is_better_than_none,
 						setup, teardown),
 		cmocka_unit_test_setup_teardown(a_few_are_enough, setup, teardown),

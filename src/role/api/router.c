@@ -71,7 +71,7 @@ struct api *api_new(const struct api_options *options)
 	if (options->calls_per_owner > 0)
 		api->pace = pace_new(options->calls_per_owner, wake_call);
 	api->delegates = delegates_new(options->store, options->clock, api->options.peer_up_us);
-	delegates_follow(api->delegates, options->peer_watch);
+	delegates_follow(api->delegates, options->peer_watch, options->reservations);
 	return api;
 }
 

@@ -1,4 +1,4 @@
-/* A worker's report reaches the store and its state reaches the server, in either order. */
+/* Which node is lent.  A worker's report reaches the store and its state reaches the server, in either order. */
 #include "contract/role/worker_roles.h"
 #include "nodes/nodes_ops.h"
 #include "nodes/pool.h"
@@ -74,11 +74,44 @@ static void a_node_that_collects_garbage_is_not_waited_for(void **state UNUSED)
 	assert_false(borrows(&(struct late_nodes){ .refusals = 1, .collecting = true }, 0));
 }
 
+static void an_upload_that_surely_fits_goes_to_the_emptier_node(void **state UNUSED)
+{
+	static const struct nodes_ops ops = { .get = get, .at = at, .link = open_link };
+	static const struct {
+		struct node_needs needs;
+		uint32_t peer_no;
+	} cases[] = {
+		{ .needs = { .bytes = 1000, .is_exact = true }, .peer_no = 1 },
+		{ .needs = { .bytes = 50000, .is_exact = true }, .peer_no = 2 },
+		{ .needs = { .bytes = 1 }, .peer_no = 2 },
+	};
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+	const struct slot_limits uploads = { .held = 1, .held_per_owner = 1 };
+	struct late_nodes nodes = { .base.ops = &ops };
+	struct node_pool *pool = node_pool_new(&nodes.base, r->store, &r->clock, uploads);
+
+	fake_kubo_knobs(r->fake, 0)->storage_max = 100000;
+	fake_kubo_knobs(r->fake, 1)->storage_max = 2000000;
+	fake_kubo_content(r->fake, roles_text(r, 0), 200000, 1);
+	fake_kubo_fetch(r->fake, 0, NULL, FAKE_KUBO_NEVER);
+	fake_kubo_put_pin(r->fake, 1, roles_text(r, 0), KUBO_RECURSIVE, "foreign");
+	roles_run(r, US_PER_MIN);
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct node_loan loan;
+		struct err err;
+
+		assert_true(node_pool_borrow(pool, &cases[i].needs, r->mem, &loan, &err));
+		assert_int_equal(loan.peer_no, cases[i].peer_no);
+	}
+	node_pool_free(pool);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_node_that_was_just_reported_up_is_waited_for),
 		cmocka_unit_test(the_wait_ends),
+		cmocka_unit_test(an_upload_that_surely_fits_goes_to_the_emptier_node),
 		cmocka_unit_test(a_wrong_clock_neither_prolongs_the_wait_nor_hides_a_node),
 		cmocka_unit_test(a_node_without_a_recent_report_is_not_waited_for),
 		cmocka_unit_test(a_node_that_collects_garbage_is_not_waited_for),

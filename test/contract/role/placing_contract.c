@@ -1,4 +1,4 @@
-/* Where new copies go: not to a node that does not answer, and to the nodes of a predecessor. */
+/* Where new copies go: not to a node that does not answer, to the nodes of a predecessor, and by size and load. */
 #include "contract/role/worker_roles.h"
 
 #define PINS 20
@@ -137,6 +137,90 @@ static void the_spread_over_zones_outranks_the_predecessor(void **state UNUSED)
 	assert_int_equal(east, 1);
 }
 
+static struct roles *start_with_sizes(const unsigned *megabytes, unsigned nodes)
+{
+	struct roles *r = roles_new(&(struct roles_options){ .nodes = nodes, .max_fetches = 1 });
+
+	for (unsigned n = 0; n < nodes; n++) {
+		fake_kubo_knobs(r->fake, n)->storage_max = (uint64_t)megabytes[n] * 1000000;
+		fake_kubo_fetch(r->fake, n, NULL, US_PER_MS);
+	}
+	roles_run(r, 30 * US_PER_S);
+	return r;
+}
+
+static void unequal_nodes_are_equally_full_at_half_of_their_capacity(void **state UNUSED)
+{
+	static const unsigned sizes[] = { 100, 400, 1000, 1000 };
+	const struct pin_ask two = { .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 };
+	CLEANUP(roles_free) struct roles *r = start_with_sizes(sizes, ARRAY_LEN(sizes));
+	uint64_t least = 100, most = 0;
+
+	for (unsigned i = 0; i < 625; i++) {
+		fake_kubo_content(r->fake, roles_text(r, i), 1000000, 1);
+		roles_pin(r, "ada", i, &two);
+		roles_run(r, US_PER_S);
+	}
+	for (unsigned n = 0; n < ARRAY_LEN(sizes); n++) {
+		const uint64_t percent = fake_kubo_n_pins(r->fake, n) * 100 / sizes[n];
+
+		least = percent < least ? percent : least;
+		most = percent > most ? percent : most;
+	}
+	assert_in_range(least, 40, 50);
+	assert_in_range(most, 50, least + 10);
+}
+
+static unsigned rebalance(struct roles *r)
+{
+	const struct replan_options options = roles_replan(r);
+	struct rebalance_preview preview;
+	struct err err;
+
+	assert_true(reconciler_preview(&options, US_PER_MIN, &preview, &err));
+	assert_true(reconciler_order_sweep(r->reconciler, true, true, &err));
+	roles_run(r, 10 * US_PER_MIN);
+	return (unsigned)preview.moves;
+}
+
+static void only_a_rebalance_moves_copies_to_a_larger_node_and_only_once(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_sizes((unsigned[]){ 200, 200 }, 2);
+	unsigned before;
+
+	for (unsigned i = 0; i < 100; i++) {
+		fake_kubo_content(r->fake, roles_text(r, i), 1000000, 1);
+		roles_pin(r, "ada", i, NULL);
+	}
+	roles_run(r, US_PER_MIN);
+	before = fake_kubo_n_pins(r->fake, 0);
+	fake_kubo_knobs(r->fake, 1)->storage_max *= 20;
+	roles_run(r, 10 * US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), before);
+	assert_in_range(rebalance(r), before - 15, before);
+	assert_in_range(fake_kubo_n_pins(r->fake, 0), 1, 15);
+	assert_int_equal(rebalance(r), 0);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0) + fake_kubo_n_pins(r->fake, 1), 100);
+}
+
+static void new_copies_prefer_the_shorter_queue(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_sizes((unsigned[]){ 2000, 2000 }, 2);
+	unsigned on_slow = 0;
+
+	fake_kubo_fetch(r->fake, 0, NULL, 1500 * US_PER_MS);
+	for (unsigned i = 0; i < 300; i++)
+		roles_pin(r, "ada", i, NULL);
+	roles_run(r, 12 * US_PER_S);
+	for (unsigned i = 300; i < 400; i++)
+		roles_pin(r, "ada", i, NULL);
+	roles_run(r, 10 * US_PER_MIN);
+	for (unsigned i = 300; i < 400; i++)
+		on_slow += fake_kubo_pin(r->fake, 0, roles_text(r, i)) != NULL;
+	assert_in_range(on_slow, 0, 20);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0) + fake_kubo_n_pins(r->fake, 1), 400);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -146,6 +230,9 @@ int main(void)
 		cmocka_unit_test(nothing_leaves_a_paused_node),
 		cmocka_unit_test(each_version_goes_to_the_nodes_of_its_predecessor),
 		cmocka_unit_test(the_spread_over_zones_outranks_the_predecessor),
+		cmocka_unit_test(unequal_nodes_are_equally_full_at_half_of_their_capacity),
+		cmocka_unit_test(only_a_rebalance_moves_copies_to_a_larger_node_and_only_once),
+		cmocka_unit_test(new_copies_prefer_the_shorter_queue),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
