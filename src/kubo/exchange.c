@@ -1,6 +1,8 @@
 #include "kubo/exchange.h"
 
 #include <assert.h>
+#include <jansson.h>
+#include <sys/queue.h>
 
 #include "base/alloc.h"
 #include "http_client/transport.h"
@@ -24,6 +26,8 @@ struct kubo_connection {
 	char *url, *gateway_url;         /* the latter is NULL unless it is configured */
 	struct gateway_address *gateway; /* otherwise; shared, or `own_gateway` */
 	struct gateway_address *own_gateway;
+	TAILQ_HEAD(, kubo_exchange) held;  /* until the route is checked; see route.h */
+	struct kubo_exchange *route_check; /* NULL: none is running */
 };
 
 struct kubo_exchange {
@@ -40,6 +44,11 @@ struct kubo_exchange {
 
 	char *unsent_gateway_call; /* its first step sends it */
 	bool to_gateway, has_head;
+
+	TAILQ_ENTRY(kubo_exchange) held;
+	bool is_held;
+	char *route_error; /* why it was never sent; or NULL */
+	struct route_option route;
 };
 
 bool kubo_connection_new(const struct kubo_node *node, struct kubo_connection **out,
@@ -48,6 +57,7 @@ bool kubo_connection_new(const struct kubo_node *node, struct kubo_connection **
 	CLEANUP(kubo_connection_free) struct kubo_connection *c = xcalloc(1, sizeof(*c));
 
 	clock_init_system(&c->clock);
+	TAILQ_INIT(&c->held);
 	if (!curl_node_new(node, &c->clock, NULL, &c->node, err))
 		return false;
 	c->url = xstrdup(node->url);
@@ -76,6 +86,15 @@ void kubo_connection_free(struct kubo_connection *c)
 void kubo_connection_share_gateway(struct kubo_connection *c, struct gateway_address *address)
 {
 	c->gateway = address;
+}
+
+void kubo_connection_set_route(struct kubo_connection *c, const struct kubo_route *route)
+{
+	assert(c->n_exchanges == 0);
+	if (route_equals(&c->node->route, route))
+		return;
+	c->node->route = *route;
+	c->node->trusted_until = 0;
 }
 
 bool kubo_connection_failed(const struct kubo_connection *c)
@@ -147,7 +166,17 @@ static void stream_body(struct kubo_exchange *x, const char *type, struct arena 
 	curl_easy_setopt(x->easy, CURLOPT_FORBID_REUSE, 1L);
 }
 
-static void start(struct kubo_exchange *x)
+static void run(struct kubo_exchange *x)
+{
+	const struct curl_node *node = x->c->node;
+
+	if (node->host)
+		route_apply(x->easy, node->host, &node->route, &x->route);
+	if (curl_multi_add_handle(x->c->multi, x->easy) != CURLM_OK)
+		alloc_failed(sizeof(*x));
+}
+
+static void start(struct kubo_exchange *x, bool asks_for_id)
 {
 	curl_easy_setopt(x->easy, CURLOPT_BUFFERSIZE, (long)KUBO_PIECE_BYTES);
 	curl_easy_setopt(x->easy, CURLOPT_WRITEFUNCTION, on_body);
@@ -155,8 +184,11 @@ static void start(struct kubo_exchange *x)
 	curl_easy_setopt(x->easy, CURLOPT_HEADERFUNCTION, on_header);
 	curl_easy_setopt(x->easy, CURLOPT_HEADERDATA, x);
 	curl_easy_setopt(x->easy, CURLOPT_PRIVATE, x);
-	if (curl_multi_add_handle(x->c->multi, x->easy) != CURLM_OK)
-		alloc_failed(sizeof(*x));
+	x->is_held = x->c->node->host && *x->c->node->route.peer_id && !asks_for_id;
+	if (x->is_held)
+		TAILQ_INSERT_TAIL(&x->c->held, x, held);
+	else
+		run(x);
 }
 
 static struct kubo_exchange *exchange_new(struct kubo_connection *c, int64_t idle_us)
@@ -183,7 +215,7 @@ static struct kubo_exchange *open_rpc(struct kubo_connection *c, const struct ku
 			 arena_printf(mem, "%.*s%s", SLICE_FMT(base), request->command));
 	if (request->content_type)
 		stream_body(x, request->content_type, mem);
-	start(x);
+	start(x, strcmp(request->command, PROBE_ID_COMMAND) == 0);
 	return x;
 }
 
@@ -200,11 +232,60 @@ struct kubo_exchange *kubo_exchange_open(struct kubo_connection *c,
 	return x;
 }
 
+/* ---- the route ---- */
+
+/* With an error, none of them is sent. */
+static void release_held(struct kubo_connection *c, const char *error)
+{
+	struct kubo_exchange *x;
+
+	while ((x = TAILQ_FIRST(&c->held))) {
+		TAILQ_REMOVE(&c->held, x, held);
+		x->is_held = false;
+		x->done = error != NULL;
+		if (error)
+			x->route_error = xstrdup(error);
+		else
+			run(x);
+	}
+}
+
+static void begin_route_check(struct kubo_connection *c)
+{
+	if (TAILQ_EMPTY(&c->held) || c->route_check)
+		return;
+	if (clock_mono_us(&c->clock) < c->node->trusted_until)
+		release_held(c, NULL);
+	else
+		c->route_check = open_rpc(c, &(struct kubo_request){ .command = PROBE_ID_COMMAND });
+}
+
+static void end_route_check(struct kubo_connection *c)
+{
+	struct kubo_exchange *x = TAKE(c->route_check);
+	json_auto_t *reply =
+		json_loadb((const char *)x->reply.bytes.ptr, x->reply.bytes.len, 0, NULL);
+	const char *id = json_string_value(json_object_get(reply, "ID"));
+	struct err why;
+	bool ok = exchange_reply_end(&x->reply, status_of(x),
+				     x->result ? transport_error_text(x->easy, x->result) : NULL,
+				     &why);
+
+	if (ok && (!id || strcmp(id, c->node->route.peer_id) != 0))
+		ok = err_set(&why, ERR_UNAVAILABLE, "cannot reach a Kubo node: " ROUTE_OTHER_NODE);
+	c->node->trusted_until = ok ? clock_mono_us(&c->clock) + ROUTE_TRUST_US : 0;
+	kubo_exchange_free(x);
+	release_held(c, ok ? NULL : why.text);
+}
+
+/* ---- steps ---- */
+
 static bool advance_all(struct kubo_connection *c, struct err *err)
 {
 	const CURLMsg *msg;
 	int n;
 
+	begin_route_check(c);
 	if (curl_multi_perform(c->multi, &n) != CURLM_OK)
 		return err_set(err, ERR_UNAVAILABLE, "the call to Kubo failed in libcurl");
 	while ((msg = curl_multi_info_read(c->multi, &n))) {
@@ -216,6 +297,8 @@ static bool advance_all(struct kubo_connection *c, struct err *err)
 		ended->done = true;
 		ended->result = msg->data.result;
 	}
+	if (c->route_check && c->route_check->done)
+		end_route_check(c);
 	return true;
 }
 
@@ -277,7 +360,7 @@ static bool step_started(struct kubo_exchange *x, struct kubo_step *step, struct
 		x->moved_at = now;
 	x->unsent = step->body;
 	x->last = step->last;
-	if (!x->done)
+	if (!x->done && !x->is_held)
 		curl_easy_pause(x->easy, CURLPAUSE_CONT);
 	ok = run_until(x, now + step->wait_us, err);
 	step->body = x->unsent;
@@ -286,6 +369,8 @@ static bool step_started(struct kubo_exchange *x, struct kubo_step *step, struct
 	kubo_bytes_move(step->reply, &x->reply.bytes);
 	if (!ok || !x->done)
 		return ok;
+	if (x->route_error)
+		return err_set(err, ERR_UNAVAILABLE, "%s", x->route_error);
 	if (x->result != CURLE_OK && is_silent_behind_proxy(x))
 		return exchange_fail_as_held_up(err);
 	/* Every status of a gateway is part of its reply. */
@@ -345,11 +430,13 @@ static bool send_to_gateway(struct kubo_exchange *x, struct err *err)
 	curl_easy_setopt(x->easy, CURLOPT_URL,
 			 arena_printf(mem, "%.*s%.*s", SLICE_FMT(base), SLICE_FMT(target)));
 	curl_easy_setopt(x->easy, CURLOPT_PATH_AS_IS, 1L);
+	curl_easy_setopt(x->easy, CURLOPT_DNS_CACHE_TIMEOUT,
+			 0L); /* it may have a name of its own */
 	curl_easy_setopt(x->easy, CURLOPT_NOBODY, (long)slice_eq_str(method, "HEAD"));
 	curl_easy_setopt(x->easy, CURLOPT_HTTPHEADER, x->headers);
 	curl_easy_setopt(x->easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	xfree(TAKE(x->unsent_gateway_call));
-	start(x);
+	start(x, false);
 	return true;
 }
 
@@ -370,8 +457,14 @@ void kubo_exchange_free(struct kubo_exchange *x)
 {
 	if (!x)
 		return;
+	if (x->is_held)
+		TAILQ_REMOVE(&x->c->held, x, held);
+	if (x->is_held &&
+	    TAILQ_EMPTY(&x->c->held)) /* its answer would be stale for the next call */
+		kubo_exchange_free(TAKE(x->c->route_check));
 	if (x->easy)
 		curl_multi_remove_handle(x->c->multi, x->easy);
+	xfree(x->route_error);
 	xfree(x->unsent_gateway_call);
 	curl_easy_cleanup(x->easy);
 	curl_slist_free_all(x->headers);

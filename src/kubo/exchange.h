@@ -48,6 +48,9 @@ DEFINE_CLEANUP(struct kubo_connection, kubo_connection_free)
 /* Makes it keep the address of the node's gateway in `address`, which outlives it. */
 void kubo_connection_share_gateway(struct kubo_connection *c, struct gateway_address *address);
 
+/* Sets the node that its calls must reach, if the node has a host name.  It has no exchange meanwhile. */
+void kubo_connection_set_route(struct kubo_connection *c, const struct kubo_route *route);
+
 /* True once a call has failed to reach the node.  What it knows of the node may be stale then. */
 bool kubo_connection_failed(const struct kubo_connection *c);
 

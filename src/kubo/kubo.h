@@ -138,9 +138,15 @@ struct kubo_pin {
 	enum kubo_type type;
 };
 
+struct kubo_route { /* see route.h; empty texts: not known */
+	char peer_id[128];
+	char address[46];
+};
+
 struct kubo_node_id {
 	const char *peer_id;
-	const char *agent;        /* "kubo/0.42.0/..." */
+	const char *ip;    /* to which the call went, if the node has a host name; else NULL */
+	const char *agent; /* "kubo/0.42.0/..." */
 	const char *const *addrs; /* multiaddrs ending in /p2p/<peer id> */
 	unsigned n_addrs;
 };
@@ -211,6 +217,7 @@ struct kubo_node {
 	const char *ca_file;      /* https: trust these certificates; NULL: the system's */
 	unsigned max_connections; /* calls running at once, the rest wait but KUBO_ID; 0: 32 */
 	const char *gateway_url;  /* of its HTTP gateway; NULL: as its configuration says */
+	struct kubo_route route; /* as a worker has last seen it; see kubo_connection_set_route() */
 };
 
 void kubo_free(struct kubo *kubo); /* NULL is fine; running operations end without a result */

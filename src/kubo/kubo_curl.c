@@ -107,6 +107,11 @@ static void leave_queue(struct transfer **queue, struct transfer ***end, struct 
 
 static void run_with_curl(struct kubo_curl *k, struct transfer *t)
 {
+	static const struct kubo_route by_name;
+
+	if (t->node->host)
+		route_apply(t->easy, t->node->host,
+			    t->op.kind == KUBO_ID ? &by_name : &t->node->route, &t->route);
 	if (curl_multi_add_handle(k->multi, t->easy) != CURLM_OK)
 		alloc_failed(sizeof(*t));
 }
@@ -129,10 +134,55 @@ static void run_first(struct kubo_curl *k, struct curl_node *node)
 	run(k, t);
 }
 
+static struct transfer *enqueue(struct kubo_curl *k, const struct kubo_op *op, uint64_t id)
+{
+	struct curl_node *node = k->nodes[op->node];
+	struct transfer *t = transfer_for(node, op, id, clock_mono_us(k->clock));
+
+	transfer_trace_start(t, k->base.tracer);
+	t->state = TRANSFER_WAITING;
+	t->checks_route = false;
+	t->prev = NULL;
+	t->after = k->live;
+	if (k->live)
+		k->live->prev = t;
+	k->live = t;
+	check_by(k, t);
+	if (op->kind ==
+	    KUBO_ID) { /* a sign of life: what others ask of the node is not its fault */
+		t->next = node->waiting;
+		if (!node->waiting)
+			node->waiting_end = &t->next;
+		node->waiting = t;
+		node->n_id_calls++;
+		run_first(k, node);
+		return t;
+	}
+	t->next = NULL;
+	*node->waiting_end = t;
+	node->waiting_end = &t->next;
+	return t;
+}
+
+/* A caller that has never asked for the ID expects no particular node. */
+static bool needs_route_check(struct kubo_curl *k, const struct curl_node *node)
+{
+	return node->host && *node->route.peer_id && clock_mono_us(k->clock) >= node->trusted_until;
+}
+
 static void run_waiting(struct kubo_curl *k, struct curl_node *node)
 {
-	while (node->waiting && node->running < node->max_running)
-		run_first(k, node);
+	while (node->waiting && node->running < node->max_running) {
+		const struct kubo_op check = { .kind = KUBO_ID, .node = node->waiting->op.node };
+
+		if (!needs_route_check(k, node)) {
+			run_first(k, node);
+			continue;
+		}
+		if (node->n_id_calls == 0)
+			enqueue(k, &check, 0)->checks_route = true;
+		return;
+	}
 }
 
 /* The one place where an operation ends. */
@@ -181,9 +231,14 @@ static void on_finished(struct kubo_curl *k, CURL *easy, CURLcode result)
 {
 	struct transfer *t = NULL;
 	long status = 0;
+	char *ip = NULL;
 
 	curl_easy_getinfo(easy, CURLINFO_PRIVATE, &t);
 	curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+	if (t->op.kind == KUBO_ID && t->node->host)
+		curl_easy_getinfo(easy, CURLINFO_PRIMARY_IP, &ip);
+	if (ip)
+		t->done.who.ip = arena_printf(t->mem, "%s", ip);
 	finish_request(k, t, status, result);
 }
 
@@ -360,26 +415,67 @@ static void show(struct kubo_curl *k, struct transfer *t, struct kubo_done *out)
 	out->more = !k->shown_is_last;
 }
 
-static bool curl_next(struct kubo *kubo, int64_t until_us, struct kubo_done *out)
+/* The calls that wait were meant for the node that has answered before.  Only a caller's own call may change that node. */
+static void take_route(struct kubo_curl *k, struct transfer *t)
 {
-	struct kubo_curl *k = curl_of(kubo);
-	int64_t now_us;
+	struct curl_node *node = t->node;
+	const bool is_answered = t->done.outcome == KUBO_OK;
+	const char *known = node->route.peer_id;
+	const bool is_same = is_answered && (!*known || strcmp(known, t->done.who.peer_id) == 0);
 
-	leave_shown(k);
+	if (node->host && *known && !is_same && t->done.outcome != KUBO_CANCELED) {
+		node->trusted_until = 0;
+		while (node->waiting)
+			give_up(k, node->waiting, KUBO_UNREACHABLE,
+				is_answered ? ROUTE_OTHER_NODE : t->done.text);
+	}
+	node->n_id_calls--;
+	if (is_same || (is_answered && !t->checks_route)) {
+		node->route = route_of(t->done.who.peer_id, t->done.who.ip);
+		node->trusted_until = t->started_us + t->done.took_us + ROUTE_TRUST_US;
+		while (node->waiting && node->running < node->max_running)
+			run_first(k, node); /* also if the caller has taken the result late */
+	}
+	run_waiting(k, node);
+}
+
+/* NULL: none has ended in time. */
+static struct transfer *next_result(struct kubo_curl *k, int64_t until_us)
+{
+	struct transfer *t;
+
 	while (!k->ended) {
-		now_us = clock_mono_us(k->clock);
+		const int64_t now_us = clock_mono_us(k->clock);
+
 		round_trip(k, now_us, until_us);
 		if (!k->ended && (k->woken || now_us >= until_us)) {
 			k->woken = false;
-			return false;
+			return NULL;
 		}
 	}
-	struct transfer *t = k->ended;
-
+	t = k->ended;
 	leave_queue(&k->ended, &k->ended_end, t);
 	t->queued = false;
-	show(k, t, out);
-	return true;
+	return t;
+}
+
+static bool curl_next(struct kubo *kubo, int64_t until_us, struct kubo_done *out)
+{
+	struct kubo_curl *k = curl_of(kubo);
+	struct transfer *t;
+
+	leave_shown(k);
+	while ((t = next_result(k, until_us))) {
+		if (t->op.kind == KUBO_ID)
+			take_route(k, t);
+		if (!t->checks_route) {
+			show(k, t, out);
+			return true;
+		}
+		forget(k, t);
+		transfer_release(t);
+	}
+	return false;
 }
 
 static void curl_wake(struct kubo *kubo)
@@ -397,30 +493,8 @@ static bool curl_start(struct kubo *kubo, const struct kubo_op *op, uint64_t id,
 		       struct err *err UNUSED)
 {
 	struct kubo_curl *k = curl_of(kubo);
-	struct curl_node *node = k->nodes[op->node];
-	struct transfer *t = transfer_for(node, op, id, clock_mono_us(k->clock));
 
-	transfer_trace_start(t, kubo->tracer);
-	t->state = TRANSFER_WAITING;
-	t->prev = NULL;
-	t->after = k->live;
-	if (k->live)
-		k->live->prev = t;
-	k->live = t;
-	check_by(k, t);
-	if (op->kind ==
-	    KUBO_ID) { /* a sign of life: what others ask of the node is not its fault */
-		t->next = node->waiting;
-		if (!node->waiting)
-			node->waiting_end = &t->next;
-		node->waiting = t;
-		run_first(k, node);
-		return true;
-	}
-	t->next = NULL;
-	*node->waiting_end = t;
-	node->waiting_end = &t->next;
-	run_waiting(k, node);
+	run_waiting(k, enqueue(k, op, id)->node);
 	return true;
 }
 
@@ -428,7 +502,7 @@ static struct transfer *find(struct kubo_curl *k, uint64_t id)
 {
 	struct transfer *t = k->live;
 
-	while (t && t->done.id != id)
+	while (t && (t->done.id != id || t->checks_route))
 		t = t->after;
 	return t && t->state != TRANSFER_ENDED ? t : NULL;
 }

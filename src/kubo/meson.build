@@ -3,7 +3,7 @@ jansson = dependency('jansson')
 
 kubo = declare_dependency(
   link_with: static_library('kubo',
-    'address.c', 'classify.c', 'kubo.c', 'kubo_curl.c', 'lines.c', 'reply.c', 'request.c', 'transfer.c',
+    'address.c', 'classify.c', 'kubo.c', 'kubo_curl.c', 'lines.c', 'reply.c', 'request.c', 'route.c', 'transfer.c',
     'import_build.c', 'process.c', 'self_tests.c', 'transfer_export.c', 'usual_reply.c',
     'exchange.c', 'exchange_reply.c', 'gateway_address.c', 'gateway_call.c', 'import_profile.c', 'local_http.c', 'probes.c', 'transfer_trace.c',
     include_directories: inc, dependencies: [base, model, dag, tracing, http_client, curl, jansson, llhttp, dependency('libcrypto')]),

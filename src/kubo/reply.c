@@ -116,6 +116,7 @@ static bool read_id(struct reply *r, const json_t *obj)
 	}
 	r->done->who = (struct kubo_node_id){
 		.peer_id = keep(r, text_of(obj, "ID")),
+		.ip = r->done->who.ip,
 		.agent = keep(r, text_of(obj, "AgentVersion")),
 		.addrs = kept,
 		.n_addrs = (unsigned)n,

@@ -50,6 +50,8 @@ bool curl_node_new(const struct kubo_node *cfg, struct clock *clock, bool *part_
 	}
 	if (cfg->ca_file)
 		node->ca_file = xstrdup(cfg->ca_file);
+	if (!node->socket_path)
+		node->host = route_host_of(cfg->url);
 	node->clock = clock;
 	node->part_is_there = part_is_there;
 	node->max_running = cfg->max_connections ? cfg->max_connections : MAX_RUNNING_DEFAULT;
@@ -74,6 +76,7 @@ void curl_node_free(struct curl_node *node)
 	xfree(node->socket_path);
 	xfree(node->user_password);
 	xfree(node->ca_file);
+	xfree(node->host);
 	xfree(node);
 }
 

@@ -15,6 +15,7 @@
 #include "kubo/lines.h"
 #include "kubo/reply.h"
 #include "kubo/request.h"
+#include "kubo/route.h"
 #include "tracing/tracer.h"
 
 #define TRACEPARENT_PREFIX "traceparent: "
@@ -41,6 +42,11 @@ struct curl_node {
 	struct transfer *waiting, **waiting_end; /* for a connection, first come first served */
 	struct transfer *idle;
 	struct local_node local;
+
+	char *host; /* its name; NULL: it has none, and the next three are not used */
+	struct kubo_route route;
+	int64_t trusted_until; /* mono */
+	unsigned n_id_calls;   /* whose results are not taken yet */
 };
 
 /* `clock` and `part_is_there`, which is set when a transfer wants_taker, are borrowed. */
@@ -89,6 +95,8 @@ struct transfer {
 	struct curl_slist body_headers; /* BLOCK_PUT: the content type, then the node's headers */
 	bool wants_taker;               /* a full part of a list is there */
 	bool queued;                    /* among the results */
+	bool checks_route;              /* a KUBO_ID that no caller has started */
+	struct route_option route;
 	int64_t started_us, deadline_us;
 	int64_t heard_us;                /* the last news: bytes, or progress of PIN_ADD */
 	char trailer[KUBO_TEXT_MAX + 1]; /* X-Stream-Error */

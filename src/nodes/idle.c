@@ -1,5 +1,12 @@
 #include "nodes/idle.h"
 
+#include "kubo/route.h"
+
+struct known_gateway {
+	struct gateway_address *address;
+	struct kubo_route route;
+};
+
 /* The lock is held. */
 static struct kubo_connection *remove_at(struct idle_connections *idle, size_t i)
 {
@@ -40,16 +47,21 @@ void idle_put(struct idle_connections *idle, const char *url, struct kubo_connec
 	kubo_connection_free(oldest);
 }
 
-struct gateway_address *idle_gateway_of(struct idle_connections *idle, const char *url)
+struct gateway_address *idle_gateway_of(struct idle_connections *idle, const char *url,
+					const struct kubo_route *route)
 {
 	const uintptr_t node = (uintptr_t)url;
-	struct gateway_address **address, *found;
+	struct gateway_address *found;
+	struct known_gateway *known;
 
 	pthread_mutex_lock(&idle->lock);
-	address = map_ensure(&idle->gateways, MAP_KEY(node), sizeof(void *));
-	if (!*address)
-		*address = gateway_address_new();
-	found = *address;
+	known = map_ensure(&idle->gateways, MAP_KEY(node), sizeof(*known));
+	if (!known->address)
+		known->address = gateway_address_new();
+	if (!route_equals(&known->route, route))
+		gateway_address_forget(known->address);
+	known->route = *route;
+	found = known->address;
 	pthread_mutex_unlock(&idle->lock);
 	return found;
 }
@@ -59,8 +71,8 @@ void idle_close_all(struct idle_connections *idle)
 	pthread_mutex_lock(&idle->lock);
 	while (idle->n > 0)
 		kubo_connection_free(remove_at(idle, idle->n - 1));
-	for (struct gateway_address **at = map_first(&idle->gateways); at; at = map_next(at))
-		gateway_address_free(*at);
+	for (struct known_gateway *at = map_first(&idle->gateways); at; at = map_next(at))
+		gateway_address_free(at->address);
 	map_free(&idle->gateways);
 	pthread_mutex_unlock(&idle->lock);
 }

@@ -16,7 +16,7 @@ struct idle_connections {
 		const char *url;
 		struct kubo_connection *connection;
 	} at[IDLE_MAX];      /* oldest first */
-	struct map gateways; /* of struct gateway_address *, by node */
+	struct map gateways; /* by node */
 };
 
 #define IDLE_CONNECTIONS_INIT { PTHREAD_MUTEX_INITIALIZER }
@@ -27,8 +27,9 @@ struct kubo_connection *idle_take(struct idle_connections *idle, const char *url
 /* Takes over `connection`.  If it has failed, all connections to that node are closed. */
 void idle_put(struct idle_connections *idle, const char *url, struct kubo_connection *connection);
 
-/* Where all connections to that node keep the address of its gateway. */
-struct gateway_address *idle_gateway_of(struct idle_connections *idle, const char *url);
+/* Where all connections to that node keep the address of its gateway.  Another route makes them forget it. */
+struct gateway_address *idle_gateway_of(struct idle_connections *idle, const char *url,
+					const struct kubo_route *route);
 
 /* Closes all of them.  No link may be open. */
 void idle_close_all(struct idle_connections *idle);

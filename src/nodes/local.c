@@ -259,12 +259,12 @@ static struct node_link *link_to(struct local_nodes *l, uint32_t peer_no, enum n
 			link->url = node.url;
 			link->connection = idle_take(&l->idle, node.url);
 		}
-		if (link->connection)
-			return &link->base;
-		if (kubo_connection_new(&node, &link->connection, &err)) {
+		if (link->connection || kubo_connection_new(&node, &link->connection, &err)) {
+			kubo_connection_set_route(link->connection, &node.route);
 			if (link->idle)
-				kubo_connection_share_gateway(
-					link->connection, idle_gateway_of(link->idle, node.url));
+				kubo_connection_share_gateway(link->connection,
+							      idle_gateway_of(link->idle, node.url,
+									      &node.route));
 			return &link->base;
 		}
 		log_err(LOG_WARN, &err, "cannot use the address of a Kubo node");

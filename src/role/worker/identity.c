@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/log.h"
+#include "kubo/route.h"
 #include "model/heap_text.h"
 #include "role/worker/node.h"
 
@@ -247,6 +248,7 @@ static bool node_up(struct node *node, const struct kubo_node_id *who, struct er
 	}
 	if (!join(node, who->peer_id, err))
 		return false;
+	node->route = route_of(who->peer_id, who->ip);
 	was_up = node->state == NODE_UP;
 	retire_others(node);
 	if (!node->subscribed) {

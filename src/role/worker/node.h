@@ -79,7 +79,8 @@ struct node {
 	struct worker_node shown; /* what other threads see; likewise */
 	uint32_t peer_no;         /* 0 until the node told who it is */
 	char peer_id[128];
-	struct slice_list addresses; /* heap */
+	struct kubo_route route, shown_route; /* the latter is under the worker's lock */
+	struct slice_list addresses;          /* heap */
 	char agent[96];
 	char down_reason[KUBO_TEXT_MAX + 1];
 	uint32_t replaces; /* as in struct worker_node */

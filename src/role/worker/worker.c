@@ -355,6 +355,7 @@ static void show(struct worker *w)
 			.replaces = node->replaces,
 			.unpinned_bytes = node->unpinned_bytes,
 		};
+		node->shown_route = node->route;
 		faults_publish(node);
 		if (node->verify_ordered)
 			s->verification = (struct verification){ .state = VERIFY_QUEUED,
@@ -517,13 +518,21 @@ bool worker_node_of(struct worker *w, uint32_t peer_no, struct worker_node *out)
 	return node != NULL;
 }
 
+static struct kubo_node kubo_of(const struct node *node)
+{
+	struct kubo_node kubo = node->options.kubo;
+
+	kubo.route = node->shown_route;
+	return kubo;
+}
+
 bool worker_kubo_of(struct worker *w, uint32_t peer_no, struct kubo_node *out)
 {
 	LOCKED(&w->lock);
 	const struct node *node = worker_find(w, peer_no);
 
 	if (node)
-		*out = node->options.kubo;
+		*out = kubo_of(node);
 	return node != NULL;
 }
 
@@ -535,9 +544,7 @@ bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out)
 	*out = (struct worker_loan){ 0 };
 	if (!node || node->shown.gc != GC_NONE || node->shown.cannot_write)
 		return false;
-	*out = (struct worker_loan){ .kubo = node->options.kubo,
-				     .pin_name = w->pin_name,
-				     .node = node };
+	*out = (struct worker_loan){ .kubo = kubo_of(node), .pin_name = w->pin_name, .node = node };
 	atomic_fetch_add(&node->gc.loans, 1);
 	return true;
 }
