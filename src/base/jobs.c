@@ -1,9 +1,11 @@
 #include "base/jobs.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <sys/queue.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
@@ -25,12 +27,23 @@ struct streak {
 	char reason[JOB_REASON_MAX + 1];
 };
 
+struct job_work {
+	LIST_ENTRY(job_work) link;
+	struct jobs *jobs;
+	struct job_run run;
+	int64_t quiet_us;
+	_Atomic int64_t began_at, moved_at; /* mono; in the future while it waits for its turn */
+};
+
 struct jobs {
 	atomic_uint refs;
 	struct clock *clock;
 	atomic_bool any; /* a success needs no lock while there is no group */
 	pthread_mutex_t lock;
 	struct map groups;
+	LIST_HEAD(, job_work) work;
+	size_t n_work;
+	pthread_key_t thread_work;
 };
 
 struct jobs *jobs_new(struct clock *clock)
@@ -40,6 +53,8 @@ struct jobs *jobs_new(struct clock *clock)
 	jobs->clock = clock;
 	jobs->refs = 1;
 	pthread_mutex_init(&jobs->lock, NULL);
+	if (pthread_key_create(&jobs->thread_work, NULL) != 0)
+		alloc_failed(sizeof(jobs->thread_work));
 	return jobs;
 }
 
@@ -63,7 +78,9 @@ void jobs_free(struct jobs *jobs)
 		return;
 	while (jobs->groups.n > 0)
 		remove_group(jobs, map_first(&jobs->groups));
+	assert(jobs->n_work == 0);
 	map_free(&jobs->groups);
+	pthread_key_delete(jobs->thread_work);
 	pthread_mutex_destroy(&jobs->lock);
 	xfree(jobs);
 }
@@ -114,6 +131,7 @@ void jobs_fail(struct jobs *jobs, struct job_run run, const char *reason)
 
 	if (!jobs)
 		return;
+	jobs_progress(jobs);
 	pthread_mutex_lock(&jobs->lock);
 	group = map_ensure(&jobs->groups, MAP_KEY(key), sizeof(*group));
 	group->key = key;
@@ -133,6 +151,7 @@ void jobs_clear(struct jobs *jobs, struct job_run run)
 	struct group_key key;
 	struct group *group;
 
+	jobs_progress(jobs);
 	if (!jobs || !jobs->any)
 		return;
 	key = key_of(&run);
@@ -166,6 +185,105 @@ void jobs_clear_peer(struct jobs *jobs, uint32_t peer)
 			remove_group(jobs, group);
 	}
 	pthread_mutex_unlock(&jobs->lock);
+}
+
+/* ---- work that has begun ---- */
+
+struct job_work *jobs_begin(struct jobs *jobs, struct job_run run, int64_t quiet_us)
+{
+	struct job_work *work;
+
+	if (!jobs)
+		return NULL;
+	work = xcalloc(1, sizeof(*work));
+	work->jobs = jobs_ref(jobs);
+	work->run = run;
+	work->quiet_us = quiet_us > JOB_LONG_US ? quiet_us : JOB_LONG_US;
+	job_work_repeat(work, 0);
+	pthread_mutex_lock(&jobs->lock);
+	LIST_INSERT_HEAD(&jobs->work, work, link);
+	jobs->n_work++;
+	pthread_mutex_unlock(&jobs->lock);
+	return work;
+}
+
+void job_work_end(struct job_work *work)
+{
+	struct jobs *jobs = work ? work->jobs : NULL;
+
+	if (!work)
+		return;
+	if (pthread_getspecific(jobs->thread_work) == work)
+		(void)pthread_setspecific(jobs->thread_work, NULL);
+	pthread_mutex_lock(&jobs->lock);
+	LIST_REMOVE(work, link);
+	jobs->n_work--;
+	pthread_mutex_unlock(&jobs->lock);
+	xfree(work);
+	jobs_free(jobs);
+}
+
+void job_work_progress(struct job_work *work)
+{
+	int64_t now_us;
+
+	if (!work)
+		return;
+	now_us = clock_mono_us(work->jobs->clock);
+	work->moved_at = now_us;
+	if (work->began_at > now_us)
+		work->began_at = now_us;
+}
+
+void job_work_repeat(struct job_work *work, int64_t at_us)
+{
+	int64_t now_us;
+
+	if (!work)
+		return;
+	now_us = clock_mono_us(work->jobs->clock);
+	work->began_at = work->moved_at = at_us > now_us ? at_us : now_us;
+}
+
+void job_work_bind(struct job_work *work)
+{
+	if (work && pthread_setspecific(work->jobs->thread_work, work) != 0)
+		alloc_failed(sizeof(*work));
+}
+
+void jobs_progress(struct jobs *jobs)
+{
+	if (jobs)
+		job_work_progress(pthread_getspecific(jobs->thread_work));
+}
+
+/* ---- the list ---- */
+
+static const char *minutes_text(int64_t us, struct arena *mem)
+{
+	const int64_t minutes = us / US_PER_MIN;
+
+	return minutes < 60
+		       ? arena_printf(mem, "%" PRId64 "m", minutes)
+		       : arena_printf(mem, "%" PRId64 "h%" PRId64 "m", minutes / 60, minutes % 60);
+}
+
+static void list_work(const struct job_work *work, int64_t now_us, struct job_failures *list,
+		      struct arena *mem)
+{
+	const int64_t silent_us = now_us - work->moved_at, age_us = now_us - work->began_at;
+	const bool is_silent = silent_us > work->quiet_us;
+
+	if (age_us <= JOB_LONG_US)
+		return;
+	list->at[list->n++] = (struct job_failure){
+		.job = arena_printf(mem, "%s", work->run.job),
+		.subject = arena_printf(mem, "%.*s", SLICE_FMT(subject_of(&work->run))),
+		.reason = arena_printf(mem, "%s for %s", is_silent ? "no progress" : "running",
+				       minutes_text(is_silent ? silent_us : age_us, mem)),
+		.peer = work->run.peer,
+		.is_long = !is_silent,
+	};
 }
 
 static void remove_gone(struct group *group, int64_t now_us)
@@ -202,10 +320,11 @@ struct job_failures jobs_failing(struct jobs *jobs, struct arena *mem)
 {
 	struct job_failures list = { .process = "" };
 
-	if (!jobs || !jobs->any)
+	if (!jobs)
 		return list;
 	pthread_mutex_lock(&jobs->lock);
-	list.at = arena_new_array(mem, struct job_failure, jobs->groups.n * JOB_EXAMPLES);
+	list.at = arena_new_array(mem, struct job_failure,
+				  jobs->groups.n * JOB_EXAMPLES + jobs->n_work);
 	for (struct group *group = map_first(&jobs->groups), *next; group; group = next) {
 		next = map_next(group);
 		remove_gone(group, clock_mono_us(jobs->clock));
@@ -213,6 +332,9 @@ struct job_failures jobs_failing(struct jobs *jobs, struct arena *mem)
 		if (group->subjects.n == 0)
 			remove_group(jobs, group);
 	}
+	for (const struct job_work *work = LIST_FIRST(&jobs->work); work;
+	     work = LIST_NEXT(work, link))
+		list_work(work, clock_mono_us(jobs->clock), &list, mem);
 	pthread_mutex_unlock(&jobs->lock);
 	return list;
 }

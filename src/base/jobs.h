@@ -1,8 +1,9 @@
 /*
- * jobs.h -- the background jobs of one process that keep failing (rule R19).
+ * jobs.h -- the background jobs of one process that keep failing, or take long (rule R19).
  *
  * A job reports each outcome for each of its subjects.  A subject is failing from its third failure in a row until it
  * succeeds or is gone.  role/attention/check_jobs.c makes an item of every failing subject, whatever its job is.
+ * Work that has begun counts as failing while it makes no progress, and is named with its age once it is long.
  * Thread-safe.  Every function accepts NULL for the table.
  */
 #pragma once
@@ -15,6 +16,7 @@
 #define JOB_EXAMPLES     5    /* that are listed of one job on one node */
 #define JOB_SUBJECTS_MAX 1000 /* that are counted of one job on one node */
 #define JOB_REASON_MAX   400  /* bytes */
+#define JOB_LONG_US      (15 * US_PER_MIN)
 
 /* The jobs that have an item or a remedy of their own.  Processes of different releases exchange these names. */
 #define JOB_WRITE                "write test"
@@ -63,10 +65,29 @@ bool jobs_report(struct jobs *jobs, struct job_run run, bool ok, const struct er
 /* Records that all subjects on a node are gone. */
 void jobs_clear_peer(struct jobs *jobs, uint32_t peer);
 
+struct job_work;
+
+/* Records that work has begun.  It may show no progress for JOB_LONG_US, or for `quiet_us` if that is longer.  The texts
+ * of `run` must last until job_work_end().  The functions below accept NULL, which is returned without a table. */
+struct job_work *jobs_begin(struct jobs *jobs, struct job_run run, int64_t quiet_us);
+void job_work_end(struct job_work *work);
+
+void job_work_progress(struct job_work *work);
+
+/* The work is done, and begins again at `at_us` (mono), or with its next progress. */
+void job_work_repeat(struct job_work *work, int64_t at_us);
+
+/* Makes it the work of the calling thread, which must also end it. */
+void job_work_bind(struct job_work *work);
+
+/* Records progress of the calling thread's work, if it has any.  Each reported outcome does so too. */
+void jobs_progress(struct jobs *jobs);
+
 struct job_failure {
 	const char *job, *subject, *reason;
 	uint32_t peer;
 	uint32_t more; /* further failing subjects of this job and node, which are not listed */
+	bool is_long;  /* it does not fail, and `reason` has its age */
 };
 
 struct job_failures {
@@ -75,5 +96,5 @@ struct job_failures {
 	size_t n;
 };
 
-/* The failing subjects, the oldest first, in `mem`. */
+/* The failing subjects, the oldest first, and then the work that is silent or long, in `mem`. */
 struct job_failures jobs_failing(struct jobs *jobs, struct arena *mem);

@@ -94,12 +94,52 @@ static void many_subjects_do_not_hide_another_job(void **state UNUSED)
 	assert_int_equal(count(jobs), JOB_SUBJECTS_MAX + 1);
 }
 
+/* "" if nothing is listed. */
+static const char *listed_at(struct jobs *jobs, struct fixed_clock *clock, int minute,
+			     struct arena *mem)
+{
+	struct job_failures list;
+
+	clock->now_us = minute * US_PER_MIN;
+	list = jobs_failing(jobs, mem);
+	return list.n == 0 ? ""
+			   : arena_printf(mem, "%s: %s", list.at[0].is_long ? "long" : "failing",
+					  list.at[0].reason);
+}
+
+static void silent_work_fails_and_long_work_is_named(void **state UNUSED)
+{
+	struct fixed_clock clock = { .base.mono_us = read_clock };
+	CLEANUP(jobs_free) struct jobs *jobs = jobs_new(&clock.base);
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct job_work *work = jobs_begin(jobs, (struct job_run){ .job = "job" }, 0);
+
+	assert_string_equal(listed_at(jobs, &clock, 15, mem), "");
+	assert_string_equal(listed_at(jobs, &clock, 16, mem), "failing: no progress for 16m");
+	jobs_progress(jobs); /* of another thread's work */
+	assert_string_equal(listed_at(jobs, &clock, 60, mem), "failing: no progress for 1h0m");
+	job_work_bind(work);
+	jobs_clear(jobs, (struct job_run){ .job = "a part of it" });
+	assert_string_equal(listed_at(jobs, &clock, 70, mem), "long: running for 1h10m");
+	job_work_repeat(work, 200 * US_PER_MIN);
+	assert_string_equal(listed_at(jobs, &clock, 150, mem), "");
+	jobs_progress(jobs);
+	assert_string_equal(listed_at(jobs, &clock, 170, mem), "failing: no progress for 20m");
+	job_work_end(work);
+	jobs_progress(jobs);
+	work = jobs_begin(jobs, (struct job_run){ .job = "job" }, US_PER_H);
+	assert_string_equal(listed_at(jobs, &clock, 230, mem), "long: running for 1h0m");
+	job_work_end(work);
+	assert_string_equal(listed_at(jobs, &clock, 999, mem), "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_subject_fails_from_its_third_failure_in_a_row),
 		cmocka_unit_test(a_subject_without_reports_is_gone),
 		cmocka_unit_test(many_subjects_do_not_hide_another_job),
+		cmocka_unit_test(silent_work_fails_and_long_work_is_named),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -37,6 +37,7 @@ static uint64_t hash_subjects(const struct job_failures *list)
 	for (const struct job_failure *f = list->at; list->n > 0 && f < list->at + list->n; f++) {
 		hash = hash * 1000003 + slice_hash(slice_str(f->job)) + f->peer;
 		hash = hash * 1000003 + slice_hash(slice_str(f->subject)) + f->more;
+		hash = hash * 3 + f->is_long;
 	}
 	return hash;
 }

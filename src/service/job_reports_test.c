@@ -46,10 +46,26 @@ static void only_changes_and_renewals_are_written(void **state UNUSED)
 	assert_stored(&reporter, "reader", "");
 }
 
+/* Servers of 0.5.0 would warn of everything in `failures`. */
+static void long_work_travels_in_a_list_of_its_own(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct job_failure work = { .job = "job", .subject = "", .reason = "age", .is_long = true };
+	struct job_failures list = { .process = "", .at = &work, .n = 1 };
+	const struct slice text = job_report_text(&list, mem);
+	struct err err;
+
+	assert_null(memmem(text.ptr, text.len, "failures", strlen("failures")));
+	assert_true(job_report_parse(text, mem, &list, &err));
+	assert_int_equal(list.n, 1);
+	assert_true(list.at[0].is_long);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_changes_and_renewals_are_written),
+		cmocka_unit_test(long_work_travels_in_a_list_of_its_own),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -156,6 +156,7 @@ uint64_t store_version(struct store *store, uint32_t bucket, uint64_t seen, int6
 bool store_read(struct store *store, const struct store_query *query, store_row_fn *each, void *ctx,
 		struct err *err)
 {
+	jobs_progress(store->jobs);
 	return store->ops->read(store->backend, query, each, ctx, err);
 }
 
@@ -164,6 +165,7 @@ bool store_together(struct store *store, const struct write_list *writes,
 {
 	if (writes->n + n == 0)
 		return true;
+	jobs_progress(store->jobs);
 	if (store->ops->together)
 		return store->ops->together(store->backend, writes->at, writes->n, readings, n,
 					    err);

@@ -118,6 +118,9 @@ static const struct job_item {
 
 static struct job_item item_of(const struct job_failure *f)
 {
+	if (f->is_long)
+		return (struct job_item){ .code = ATTENTION_JOBS_LONG,
+					  .type = f->peer > 0 ? SUBJECT_NODE : SUBJECT_JOB };
 	for (size_t i = 0; i < ARRAY_LEN(job_items); i++) {
 		const struct job_item *item = &job_items[i];
 		const bool needs_node = item->type == SUBJECT_NODE || item->type == SUBJECT_COPY;

@@ -53,6 +53,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "background jobs are failing. Pinfold retries them.",
 		.command = "pinfold status",
 	},
+	[ATTENTION_JOBS_LONG] = {
+		.name = "jobs_long",
+		.severity = SEVERITY_INFO,
+		.one = "job has been running for a long time.",
+		.many = "jobs have been running for a long time.",
+		.command = "pinfold status",
+	},
 	[ATTENTION_STORE_DISK_LOW] = {
 		.name = "store_disk_low",
 		.severity = SEVERITY_WARNING,

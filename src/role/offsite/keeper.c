@@ -124,6 +124,7 @@ bool keeper_pace(struct keeper *k, uint64_t bytes, struct err *err)
 	const int64_t now_us = keeper_mono_us(k);
 	int64_t wait_us;
 
+	jobs_progress(store_jobs(k->options.docs.store));
 	pthread_mutex_lock(&k->lock);
 	k->status.sent_bytes += (int64_t)bytes;
 	if (k->budget_spent_until < now_us - BURST_US)

@@ -20,13 +20,10 @@
 
 #include "base/counted.h"
 #include "base/log.h"
-#include "model/duration.h"
 #include "model/room.h"
 #include "role/worker/node.h"
 
 #define COMPARING_MAX_US US_PER_H /* and until what was lost is pinned again */
-
-#define SILENT_US (15 * US_PER_MIN) /* Kubo says nothing while it walks the pins */
 
 #define RUNS_MAX 4 /* all that may give way does so for the last one */
 
@@ -234,6 +231,21 @@ static const char *advice(const struct node *node)
 	return "";
 }
 
+/* Kubo says nothing while it walks the pins.  A run is never aborted, because a large node may need that long. */
+static bool start_run(struct node *node, struct err *err)
+{
+	const struct job_run run = { .job = JOB_COMMAND,
+				     .peer = node->peer_no,
+				     .subject = SLICE_LIT("repo/gc") };
+
+	if (!node_call(node, (struct kubo_op){ .kind = KUBO_REPO_GC }, &node->gc.op, err))
+		return false;
+	assert(!node->gc.work);
+	node->gc.work = jobs_begin(node->worker->jobs, run, 3 * node->gc.last_run_us);
+	node->gc.heard_bytes = 0;
+	return true;
+}
+
 static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 {
 	if (node->protection.error[0]) {
@@ -252,41 +264,18 @@ static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 	assert_counts(node);
 	assert(node->counts.untried == 0);
 	node->gc.phase = GC_RUNNING;
-	node->gc.run_at = node->gc.heard_at = node_mono_us(node);
-	node->gc.heard_bytes = 0;
-	return node_call(node, (struct kubo_op){ .kind = KUBO_REPO_GC }, &node->gc.op, err);
+	return start_run(node, err);
 }
 
-static struct job_run silence_of(const struct node *node)
-{
-	return (struct job_run){ .job = JOB_COMMAND,
-				 .peer = node->peer_no,
-				 .subject = SLICE_LIT("repo/gc"),
-				 .at_once = true };
-}
-
-/* It is reported and never aborted, because a large node may only need that long. */
 static void watch_run(struct node *node)
 {
-	struct node_collection *gc = &node->gc;
-	const int64_t now = node_mono_us(node);
 	struct kubo_progress progress;
-	char age[DURATION_TEXT_MAX];
 
-	if (kubo_progress(node->worker->options.kubo, gc->op, &progress) &&
-	    progress.bytes > gc->heard_bytes) {
-		gc->heard_bytes = progress.bytes;
-		gc->heard_at = now;
-		jobs_clear(node->worker->jobs, silence_of(node));
-	}
-	if (now - gc->heard_at <= SILENT_US || now - gc->heard_at <= 3 * gc->last_run_us)
+	if (!kubo_progress(node->worker->options.kubo, node->gc.op, &progress) ||
+	    progress.bytes == node->gc.heard_bytes)
 		return;
-	duration_text((now - gc->heard_at) / US_PER_MIN * US_PER_MIN, age);
-	jobs_fail(node->worker->jobs, silence_of(node),
-		  arena_printf(node->worker->mem,
-			       "it has shown no progress for %s, and the node's copies and unpins "
-			       "wait for it",
-			       age));
+	node->gc.heard_bytes = progress.bytes;
+	job_work_progress(node->gc.work);
 }
 
 bool gc_step(struct node *node, int64_t *due_us, struct err *err)
@@ -365,13 +354,13 @@ bool gc_done(struct node *node, const struct kubo_done *done, struct err *err)
 		after_measuring(node, done->outcome == KUBO_OK);
 		return true;
 	}
-	jobs_clear(node->worker->jobs, silence_of(node));
+	job_work_end(TAKE(node->gc.work));
 	node->heartbeat_at = 0; /* its space is news */
 	if (done->outcome != KUBO_OK) {
 		after_failure(node, done);
 		return true;
 	}
-	node->gc.last_run_us = node_mono_us(node) - node->gc.run_at;
+	node->gc.last_run_us = done->took_us;
 	node->gc.removed += done->collected;
 	if (node->gc.runs++ == 0 && node->gc.removed >= node->sharing.n_blocks)
 		node->gc.removed -= node->sharing.n_blocks; /* its own test blocks */

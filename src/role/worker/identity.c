@@ -23,6 +23,7 @@ void node_deinit(struct node *node)
 	turn_deinit(&node->turn);
 	turn_deinit(&node->removals);
 	map_free(&node->unmeasured);
+	job_work_end(node->gc.work);
 	inventory_free(node->inventory);
 	heap_texts_free(node->addresses);
 	space_clear_leftovers(node);
@@ -68,6 +69,7 @@ static void drop_work(struct node *node)
 	node->inventory = NULL;
 	node->direct_pins = (struct direct_pins){ 0 };
 	node->repo_op = node->gc.op = 0;
+	job_work_end(TAKE(node->gc.work));
 	node->gc.phase = GC_NONE;
 	node->gc.is_postponed = false;
 	node->protection.op = 0;

@@ -52,7 +52,7 @@ struct node_collection { /* garbage collection: see gc.c */
 	int64_t compared_at; /* mono; when its inventory check ended; 0: it has not */
 	atomic_uint loans;   /* worker_lend(); no collection starts while there are any */
 	uint64_t op;
-	int64_t run_at, heard_at; /* mono; when repo/gc began, and when it last sent anything */
+	struct job_work *work; /* of a running repo/gc */
 	uint64_t heard_bytes;
 	int64_t last_run_us; /* that the last successful one took */
 	bool force;          /* unfinished content is not protected */

@@ -59,9 +59,12 @@ static void put_off(struct role_thread *t)
 static void *run(void *arg)
 {
 	struct role_thread *t = arg;
+	const struct job_run job = { .job = t->options.name, .subject = t->options.subject };
+	struct job_work *work = jobs_begin(t->options.jobs, job, 0);
 	int64_t due = 0;
 	LOG_FIELD("role", "%s", t->options.name);
 
+	job_work_bind(work);
 	if (!t->options.is_urgent)
 		be_nice();
 	while (!atomic_load(&t->stopping)) {
@@ -70,17 +73,18 @@ static void *run(void *arg)
 
 		put_off(t);
 		ok = t->options.step(t->options.role, due, &due, &err);
-		jobs_report(t->options.jobs,
-			    (struct job_run){ .job = t->options.name,
-					      .subject = t->options.subject },
-			    ok, &err);
+		jobs_report(t->options.jobs, job, ok, &err);
 		if (!ok) {
 			complain(t, &err);
 			due = clock_mono_us(t->options.clock) + AFTER_FAILURE_US;
 		}
-		if (!t->options.knock)
-			wakeup_wait(&t->wakeup, due);
+		job_work_repeat(work, due);
+		if (t->options.knock)
+			continue;
+		wakeup_wait(&t->wakeup, due);
+		job_work_repeat(work, 0);
 	}
+	job_work_end(work);
 	return NULL;
 }
 

@@ -32,7 +32,7 @@ struct role_thread_options {
 	bool (*must_wait)(void *ctx);
 	void *must_wait_ctx;
 	struct clock *clock;
-	struct jobs *jobs;    /* gets the outcome of each step, under `name`; may be NULL */
+	struct jobs *jobs; /* gets the start and outcome of each step, under `name`; may be NULL */
 	struct slice subject; /* of that job; may be empty, and outlives the thread */
 	bool is_urgent;       /* it keeps the priority of the handlers */
 };

@@ -191,6 +191,44 @@ static void a_thread_that_must_wait_can_be_stopped(void **state UNUSED)
 	role_thread_stop(thread);
 }
 
+static bool hang_in_second_step(void *ctx, int64_t until_us UNUSED, int64_t *due_us,
+				struct err *err UNUSED)
+{
+	struct role *r = ctx;
+
+	*due_us = INT64_MAX;
+	if (atomic_fetch_add(&r->steps, 1) == 1)
+		while (atomic_load(&r->knocks) == 0)
+			usleep(1000);
+	return true;
+}
+
+static void a_step_that_hangs_is_listed(void **state UNUSED)
+{
+	struct role role = { .base.mono_us = mono };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(jobs_free) struct jobs *jobs = jobs_new(&role.base);
+	const struct role_thread_options options = { .name = "tester",
+						     .role = &role,
+						     .step = hang_in_second_step,
+						     .clock = &role.base,
+						     .jobs = jobs };
+	struct role_thread *thread;
+	struct job_failures list;
+	struct err err;
+
+	assert_true(role_thread_start(&options, &thread, &err));
+	for (; atomic_load(&role.steps) < 2; usleep(1000))
+		role_thread_knock(thread);
+	atomic_store(&role.now, 20 * US_PER_MIN);
+	list = jobs_failing(jobs, mem);
+	knock(&role);
+	role_thread_stop(thread);
+	assert_int_equal(list.n, 1);
+	assert_string_equal(list.at[0].job, "tester");
+	assert_string_equal(list.at[0].reason, "no progress for 20m");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -201,6 +239,7 @@ int main(void)
 		cmocka_unit_test(a_step_is_put_off_while_it_must_wait),
 		cmocka_unit_test(a_step_is_not_put_off_for_ever),
 		cmocka_unit_test(a_thread_that_must_wait_can_be_stopped),
+		cmocka_unit_test(a_step_that_hangs_is_listed),
 	};
 
 	return cmocka_run_group_tests_name("role_thread", tests, NULL, NULL);

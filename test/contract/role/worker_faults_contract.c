@@ -7,7 +7,7 @@ static size_t failing(struct roles *r, const char *job)
 	size_t n = 0;
 
 	for (size_t i = 0; i < list.n; i++)
-		n += !job || strcmp(list.at[i].job, job) == 0;
+		n += !list.at[i].is_long && (!job || strcmp(list.at[i].job, job) == 0);
 	return n;
 }
 
@@ -81,6 +81,7 @@ static void collect_for(struct roles *r, int64_t quiet_us, int64_t reported_us)
 	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
 	roles_run(r, quiet_us);
 	assert_int_equal(failing(r, NULL), 0);
+	assert_int_equal(jobs_failing(worker_jobs(r->worker), r->mem).n, quiet_us > JOB_LONG_US);
 	roles_run(r, reported_us);
 	assert_int_equal(failing(r, JOB_COMMAND), 1);
 	fake_kubo_knobs(r->fake, 0)->broken = NULL;
