@@ -17,6 +17,8 @@ struct scrub_state {
 	int64_t passed_at[SCRUB_SEGMENTS]; /* when the last complete pass of each began; 0: none */
 	bool again;                        /* another round follows the running one at once */
 	bool has_corrupt; /* the node has corrupt blocks that were not deleted, pinned or not */
+	uint64_t corrupt_blocks;  /* that were ever found */
+	uint64_t corrupt_present; /* of those: not deleted yet */
 
 	/* Failures that a restart of the worker must not hide. */
 	uint32_t failing_tests; /* as in struct node_faults */

@@ -106,6 +106,7 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->is_faulty = node->is_faulty;
 	s->takes_many_calls = node->takes_many_calls;
 	s->grants = node->grants;
+	s->corrupt_blocks = node->corrupt_blocks;
 	s->other_stores = arena_printf(mem, "%s", node->other_stores.text);
 	s->replaces = node->replaces;
 	s->unpinned_bytes = node->unpinned_bytes;
@@ -153,6 +154,7 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.is_faulty = state->is_faulty,
 		.takes_many_calls = state->takes_many_calls,
 		.grants = state->grants,
+		.corrupt_blocks = state->corrupt_blocks & INT64_MAX,
 		.replaces = state->replaces,
 		.unpinned_bytes = state->unpinned_bytes,
 	};

@@ -392,6 +392,8 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		node->scrub.state = reply.scrub;
 	if (!node->scrub.loaded) {
 		node->scrub.state.has_corrupt |= reply.scrub.has_corrupt;
+		node->scrub.state.corrupt_blocks = reply.scrub.corrupt_blocks;
+		node->scrub.state.corrupt_present = reply.scrub.corrupt_present;
 		node->scrub.state.unhashed_at = reply.scrub.unhashed_at;
 		node->faults.suspected |= reply.scrub.failing_tests & (TEST_BIT(SELF_TESTS) - 1);
 		gc_restore_failure(node, reply.scrub.gc_error);

@@ -286,6 +286,8 @@ static void after_examining(struct node *node, const struct kubo_done *done)
 		log_warn("node %u has deleted the corrupt block %s of unfinished content",
 			 node->peer_no, cid_string(&p->suspect).text);
 		p->n_dropped++;
+		node->scrub.state.corrupt_blocks++;
+		node->scrub.changed = true;
 		scrub_note_corrupt(node, true);
 	} else if (unfinished_blame(p->list, p->n) == 0) {
 		p->sought = p->suspect;

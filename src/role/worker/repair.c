@@ -112,6 +112,7 @@ void repair_sources_known(struct node *node, const struct cid *lacking, size_t n
 /* True if it has found bad blocks. */
 static bool follow_dry_run(struct node *node, const struct kubo_verified *found)
 {
+	scrub_count_corrupt(node, found->corrupt + found->unreadable);
 	if (found->unreadable > 0) {
 		log_warn("node %u cannot read %s; corrupt blocks are kept, because Kubo would "
 			 "delete both",

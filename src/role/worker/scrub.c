@@ -166,8 +166,11 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 	bool found;
 
 	if (done->kind == KUBO_DAG_EXPORT &&
-	    (done->outcome == KUBO_CORRUPT || done->check.unreadable))
+	    (done->outcome == KUBO_CORRUPT || done->check.unreadable)) {
 		scrub_note_corrupt(node, true);
+		if (node->scrub.state.corrupt_present == 0) /* repo/verify will give the number */
+			scrub_count_corrupt(node, 1);
+	}
 	if (damage) /* a block can belong to many copies */
 		recent_forget(&node->scrub.queue, NULL);
 	counts->intact += done->outcome == KUBO_OK && (reader->ordered || !is_urgent(node, reader));
@@ -220,8 +223,22 @@ void scrub_soon(struct node *node)
 		node->scrub.state.again = node->scrub.changed = true;
 }
 
+void scrub_count_corrupt(struct node *node, uint64_t present)
+{
+	struct scrub_state *state = &node->scrub.state;
+
+	if (present == state->corrupt_present)
+		return;
+	if (present > state->corrupt_present)
+		state->corrupt_blocks += present - state->corrupt_present;
+	state->corrupt_present = present;
+	node->scrub.changed = node->news = true;
+}
+
 void scrub_note_corrupt(struct node *node, bool has_corrupt)
 {
+	if (!has_corrupt)
+		scrub_count_corrupt(node, 0);
 	if (node->scrub.state.has_corrupt == has_corrupt)
 		return;
 	node->scrub.state.has_corrupt = has_corrupt;

@@ -76,6 +76,9 @@ void scrub_soon(struct node *node);
  * pinned, because Kubo does not check the blocks that it already has. */
 void scrub_note_corrupt(struct node *node, bool has_corrupt);
 
+/* Records how many corrupt blocks the node has now.  Those that were not known add to its lasting count. */
+void scrub_count_corrupt(struct node *node, uint64_t present);
+
 /* Starts the calls that are due; lowers *due_us to when it must be called again. */
 bool scrub_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 

@@ -344,6 +344,7 @@ static void show(struct worker *w)
 			.verification = node->verification,
 			.scrubs = true,
 			.scrubbed = node->scrub.counts,
+			.corrupt_blocks = node->scrub.state.corrupt_blocks,
 			.damaged = node->counts.damaged,
 			.missing = node->counts.missing,
 			.disk_full = node->disk_full,

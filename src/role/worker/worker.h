@@ -185,6 +185,7 @@ struct worker_node { /* a copy, for status pages and metrics */
 	struct verification verification;
 	bool scrubs;                  /* false: its worker is of an earlier release */
 	struct scrub_counts scrubbed; /* since the start */
+	uint64_t corrupt_blocks;      /* ever found */
 	unsigned damaged;             /* copies that wait for their repair */
 	unsigned missing;             /* lost pins that are not fetched or marked as damaged yet */
 	bool disk_full;

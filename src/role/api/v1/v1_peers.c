@@ -94,6 +94,14 @@ void v1_write_unreached(struct call *c, struct json_writer *w, const struct peer
 		json_end_array(w);
 }
 
+static void write_corrupt_blocks(struct call *c, struct json_writer *w, uint32_t peer_no)
+{
+	struct worker_node node;
+
+	if (nodes_get(c->api->options.nodes, peer_no, &node) && node.corrupt_blocks > 0)
+		json_key_u64(w, "corrupt_blocks", node.corrupt_blocks);
+}
+
 static void write_verification(struct call *c, struct json_writer *w, uint32_t peer_no)
 {
 	struct nodes *nodes = c->api->options.nodes;
@@ -206,6 +214,7 @@ static void write_peer_members(struct call *c, struct json_writer *w, const stru
 		write_verification(c, w, row->peer_no);
 		write_collection(c, w, row->peer_no);
 		write_skew(c, w, row->peer_no);
+		write_corrupt_blocks(c, w, row->peer_no);
 	}
 	if (copies)
 		write_copies(w, copies);
