@@ -51,6 +51,7 @@ class SimClock:
         self.library = ctypes.CDLL(LIBRARY)
         self.pids: list[int] = []
         self.stepped_ms = 0  # the sum of all steps
+        self.stepped = threading.Condition()
         self.env = {"LD_PRELOAD": LIBRARY, "SIM_CLOCK_FILE": str(path), "ASAN_OPTIONS": "verify_asan_link_order=0"}
 
     def watch(self, *pids: int) -> None:
@@ -106,7 +107,15 @@ class SimClock:
         for _ in range(round(seconds / step)):
             self.stepped_ms += ms
             self.library.sim_clock_advance(ctypes.byref(shared), ctypes.c_int64(ms * 10**6))
+            with self.stepped:
+                self.stepped.notify_all()
             self.settle()
+
+    def wait(self, seconds: float) -> None:
+        """Blocks a background thread until another one has advanced the time by that much."""
+        due = self.time() + seconds
+        with self.stepped:
+            self.stepped.wait_for(lambda: self.time() >= due)
 
     def step(self, seconds: float) -> None:
         self.sleep(seconds, seconds)
