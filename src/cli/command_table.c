@@ -1010,7 +1010,7 @@ const struct command commands[] = {
 	  "An operator gets the items of the whole service, and anybody else those of the owner.", cmd_status,
 	  TO_SERVER, .options = { { "check", NULL, "Exit with status 1 if an item is critical." },
 				  { "strict", NULL, "As --check, but also fail on a warning." },
-				  { "dismiss", "CODE", "End an item whose cause is intended: servers_missing or offsite_turned_off." } } },
+				  { "dismiss", "CODE", "Acknowledge an item whose cause is known or intended, such as nodes_corrupt_blocks." } } },
 	{ "slo", "", "Show the service level objectives over the last 30 minutes.",
 	  "The objectives cover the time from request to pinned, the time that nodes take to pin, "
 	  "missing or surplus copies, failed requests, and whether one hash range of CIDs gets far more requests "

@@ -22,6 +22,9 @@ static const char *const fixed[PROBE_COMMANDS] = {
 	[PROBE_FILES_CP] = ("files/cp" PROBE_NO_EFFECT),
 	[PROBE_FILES_RM] = ("files/rm" PROBE_NO_EFFECT),
 	[PROBE_SYSTEM] = "diag/sys",
+	[PROBE_BOOTSTRAP] = "config?arg=Bootstrap",
+	[PROBE_STRATEGY] = "config?arg=Provide.Strategy",
+	[PROBE_OLD_STRATEGY] = "config?arg=Reprovider.Strategy",
 };
 
 static const char *const needed[] = {

@@ -24,7 +24,10 @@ enum kubo_probe {
 	PROBE_FILES_CP,     /* this and the next are optional commands */
 	PROBE_FILES_RM,
 	PROBE_SYSTEM,
-	PROBE_COMMANDS, /* the first of one for each command that Pinfold needs */
+	PROBE_BOOTSTRAP,
+	PROBE_STRATEGY,
+	PROBE_OLD_STRATEGY, /* before Kubo 0.38 */
+	PROBE_COMMANDS,     /* the first of one for each command that Pinfold needs */
 };
 
 #define KUBO_NEEDED_COMMANDS 25

@@ -91,6 +91,7 @@ static bool check_setup(struct run *r, struct err *err)
 		.keep_free_bytes = r->checkup->policy.keep_free_bytes,
 		.has_gateway = r->checkup->policy.has_gateway,
 		.only_loopback = gaps_only_loopback(r->up[r->at]),
+		.addresses = r->up[r->at]->addresses,
 		.has_clone = has_clone(r->checkup->nodes, r->up[r->at]),
 	};
 	unsigned answered = 0;
@@ -109,8 +110,10 @@ static bool check_setup(struct run *r, struct err *err)
 	r->findings.checked_at = clock_wall_us(r->checkup->docs.clock);
 	if (answered < KUBO_NEEDED_COMMANDS)
 		r->outcome = CHECKUP_UNSETTLED;
+	/* A node may be meant not to be found, and is then not checked again and again. */
 	for (enum node_check check = 0; check < NODE_CHECKS; check++)
-		if (r->findings.results[check].verdict == VERDICT_FAILED)
+		if (r->findings.results[check].verdict == VERDICT_FAILED &&
+		    check != NODE_CHECK_FINDABLE)
 			r->outcome = CHECKUP_UNSETTLED;
 	return true;
 }

@@ -7,6 +7,7 @@
 #include "kubo/gateway_call.h"
 #include "model/excerpt.h"
 #include "model/room.h"
+#include "nodes/visitors.h"
 #include "service/fields.h"
 
 #define DEFAULT_STORAGE_MAX 10000000000 /* "10GB" */
@@ -368,6 +369,68 @@ static struct node_result judge_providing(const struct judge *j)
 		      NULL);
 }
 
+/* Kubo does not tell whether it has a swarm key.  A private swarm has bootstrap peers of its own, or none. */
+static bool has_joined_public_network(const struct judge *j)
+{
+	const json_t *peers = setting(j, PROBE_BOOTSTRAP);
+
+	if (j->facts->only_loopback || j->facts->addresses.n == 0)
+		return false;
+	for (size_t i = 0; i < json_array_size(peers); i++)
+		if (visitors_is_public_bootstrap(json_slice(json_array_get(peers, i))))
+			return true;
+	return false;
+}
+
+static struct node_result judge_findable(const struct judge *j)
+{
+	const json_t *current = setting(j, PROBE_STRATEGY);
+	const struct slice strategy =
+		json_slice(json_is_string(current) ? current : setting(j, PROBE_OLD_STRATEGY));
+
+	if (!is_known(j, PROBE_BOOTSTRAP))
+		return not_checked(j, PROBE_BOOTSTRAP);
+	if (!has_joined_public_network(j))
+		return result(VERDICT_OK, "It is not part of the public network.", NULL);
+	if (kubo_providing_is_off(error_of(j, PROBE_PROVIDING)) ||
+	    slice_eq_str(json_slice(setting(j, PROBE_ROUTING)), "none"))
+		return result(VERDICT_FAILED,
+			      arena_printf(j->mem,
+					   "%s announces no content, because providing is off.",
+					   j->peer),
+			      "Set Provide.Enabled and a Routing.Type with a DHT, and restart "
+			      "Kubo. If it is "
+			      "meant to be off, run `pinfold status --dismiss nodes_unfindable`.");
+	if (!visitors_strategy_has_pins(strategy))
+		return result(
+			VERDICT_FAILED,
+			arena_printf(j->mem,
+				     "%s announces no pins, because its provide strategy is %s.",
+				     j->peer, excerpt(strategy).text),
+			arena_printf(j->mem,
+				     "Run `ipfs config %s.Strategy pinned`, and restart Kubo. If "
+				     "that strategy "
+				     "is meant, run `pinfold status --dismiss nodes_unfindable`.",
+				     json_is_string(current) ? "Provide" : "Reprovider"));
+	return is_known(j, PROBE_STRATEGY) ? result(VERDICT_OK, NULL, NULL)
+					   : not_checked(j, PROBE_STRATEGY);
+}
+
+static struct node_result judge_browsers(const struct judge *j)
+{
+	if (!is_known(j, PROBE_BOOTSTRAP))
+		return not_checked(j, PROBE_BOOTSTRAP);
+	if (!has_joined_public_network(j))
+		return result(VERDICT_OK, "It is not part of the public network.", NULL);
+	for (size_t i = 0; i < j->facts->addresses.n; i++)
+		if (visitors_browser_can_dial(j->facts->addresses.at[i]))
+			return result(VERDICT_OK, NULL, NULL);
+	return result(VERDICT_NOTE, "It announces no public address that a browser can dial.",
+		      "Open its swarm port, or announce Pinfold's gateway; see \"Reaching "
+		      "browsers\" on the "
+		      "manual's page \"Setting up a Kubo node\".");
+}
+
 static struct node_result judge_filestore(const struct judge *j)
 {
 	if (!is_known(j, PROBE_FILESTORE))
@@ -437,6 +500,8 @@ void verdicts_judge(const struct verdict_facts *facts, struct arena *mem, struct
 	out->results[NODE_CHECK_DISK] = judge_disk(&j);
 	out->results[NODE_CHECK_REACHABILITY] = judge_reachability(&j);
 	out->results[NODE_CHECK_PROVIDING] = judge_providing(&j);
+	out->results[NODE_CHECK_FINDABLE] = judge_findable(&j);
+	out->results[NODE_CHECK_BROWSERS] = judge_browsers(&j);
 	out->results[NODE_CHECK_FILESTORE] = judge_filestore(&j);
 	for (enum kubo_probe probe = 0; probe < PROBE_COMMANDS; probe++)
 		json_decref(j.json[probe]);

@@ -12,6 +12,7 @@ struct verdict_facts {
 	uint64_t keep_free_bytes;         /* planner.keep_free */
 	bool has_gateway;                 /* Pinfold's own is on */
 	bool only_loopback;               /* the node has addresses, and none but loopback ones */
+	struct slice_list addresses;      /* that the node announces */
 	bool has_clone;                   /* another repository answers with its peer ID */
 };
 

@@ -40,6 +40,8 @@ static void answer_as_a_sound_node(struct batch_call *calls)
 			answer(&calls[probe], ERR_NONE, replies[probe]);
 		else
 			answer(&calls[probe], ERR_INVALID, "Kubo: could not convert value");
+	answer(&calls[PROBE_BOOTSTRAP], ERR_NONE, "{\"Value\":[\"auto\"]}");
+	answer(&calls[PROBE_STRATEGY], ERR_NONE, "{\"Value\":\"all\"}");
 	answer(&calls[PROBE_SYSTEM], ERR_NONE,
 	       "{\"diskinfo\":{\"free_space\":9e11,\"total_space\":8.1e11}}");
 }
@@ -132,6 +134,54 @@ static void one_reply_changes_one_result(void **state UNUSED)
 			    (check == cases[i].check ? cases[i].verdict : VERDICT_OK))
 				fail_msg("case %zu: %s", i, node_check_name(check));
 		assert_non_null(strstr(f.results[cases[i].check].detail, cases[i].says));
+	}
+}
+
+static void only_a_node_of_the_public_network_must_be_found(void **state UNUSED)
+{
+	static const struct {
+		const char *bootstrap, *old_strategy;
+		bool is_offline;
+		enum node_verdict findable, browsers;
+	} cases[] = {
+		{ .bootstrap = "auto",
+		  .old_strategy = "all",
+		  .findable = VERDICT_OK,
+		  .browsers = VERDICT_NOTE },
+		{ .bootstrap = "auto",
+		  .old_strategy = "mfs",
+		  .findable = VERDICT_FAILED,
+		  .browsers = VERDICT_NOTE },
+		{ .bootstrap = "auto",
+		  .old_strategy = "mfs",
+		  .is_offline = true,
+		  .findable = VERDICT_OK,
+		  .browsers = VERDICT_OK },
+		{ .bootstrap = "/ip4/10.0.0.1/tcp/4001",
+		  .old_strategy = "mfs",
+		  .findable = VERDICT_OK,
+		  .browsers = VERDICT_OK },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct slice address = SLICE_LIT("/ip4/45.0.0.1/tcp/4001");
+	struct batch_call calls[KUBO_PROBES];
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct verdict_facts facts = {
+			.replies = calls, .addresses = { .at = &address, .n = !cases[i].is_offline }
+		};
+		struct node_findings f = { .peer = 2 };
+
+		answer_as_a_sound_node(calls);
+		answer(&calls[PROBE_BOOTSTRAP], ERR_NONE,
+		       arena_printf(mem, "{\"Value\":[\"%s\"]}", cases[i].bootstrap));
+		answer(&calls[PROBE_STRATEGY], ERR_INVALID,
+		       "Kubo: failed to get config value: \"x not found\"");
+		answer(&calls[PROBE_OLD_STRATEGY], ERR_NONE,
+		       arena_printf(mem, "{\"Value\":\"%s\"}", cases[i].old_strategy));
+		verdicts_judge(&facts, mem, &f);
+		assert_int_equal(f.results[NODE_CHECK_FINDABLE].verdict, cases[i].findable);
+		assert_int_equal(f.results[NODE_CHECK_BROWSERS].verdict, cases[i].browsers);
 	}
 }
 
@@ -230,6 +280,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(one_reply_changes_one_result),
+		cmocka_unit_test(only_a_node_of_the_public_network_must_be_found),
 		cmocka_unit_test(one_answer_of_another_node_fails_the_address),
 		cmocka_unit_test(an_old_version_on_loopback_without_routing_is_a_note),
 		cmocka_unit_test(a_storage_max_within_the_reserve_is_noted),

@@ -68,31 +68,6 @@ bool node_verdict_read(const struct documents *docs, uint32_t peer, enum node_ch
 	return true;
 }
 
-bool node_faults_list(const struct documents *docs, struct arena *mem, struct node_fault **out,
-		      size_t *n, struct err *err)
-{
-	struct node_findings *all;
-	size_t n_all;
-
-	if (!node_findings_list(docs, mem, &all, &n_all, err))
-		return false;
-	*out = arena_new_array(mem, struct node_fault, n_all * NODE_CHECKS_THAT_FAIL + 1);
-	*n = 0;
-	for (size_t i = 0; i < n_all; i++) {
-		for (enum node_check check = 0; check < NODE_CHECKS_THAT_FAIL; check++) {
-			const struct node_result *r = &all[i].results[check];
-
-			if (r->verdict != VERDICT_FAILED)
-				continue;
-			(*out)[(*n)++] = (struct node_fault){ .peer = all[i].peer,
-							      .check = check,
-							      .detail = r->detail,
-							      .remedy = r->remedy };
-		}
-	}
-	return true;
-}
-
 /* ---- saving ---- */
 
 struct change {
@@ -115,7 +90,13 @@ static void take_own(struct node_findings *f, const struct node_findings *news, 
 	struct node_gap *gaps;
 
 	if (news->checked_at > 0) {
+		struct node_dismissed dismissed = f->dismissed;
+
+		for (enum node_check check = 0; check < NODE_CHECKS; check++)
+			if (news->results[check].verdict == VERDICT_OK)
+				dismissed.checks &= ~(UINT32_C(1) << check);
 		*f = *news;
+		f->dismissed = dismissed;
 		return;
 	}
 	gaps = arena_new_array(mem, struct node_gap, news->n_gaps + 1);
@@ -213,4 +194,28 @@ bool node_findings_save(const struct documents *docs, const struct node_findings
 			return false;
 	}
 	return true;
+}
+
+static enum doc_step dismiss(void *ctx, struct doc_edit *edit)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct node_findings *news = ctx;
+	struct node_findings f = node_findings_decode(news->peer, edit->body, mem);
+	CLEANUP(json_decref) json_t *body = NULL;
+
+	f.dismissed.checks |= news->dismissed.checks;
+	if (news->dismissed.corrupt_blocks > 0)
+		f.dismissed.corrupt_blocks = news->dismissed.corrupt_blocks;
+	body = node_findings_encode(&f);
+	json_object_update(edit->body, body);
+	return DOC_PUT;
+}
+
+bool node_findings_dismiss(const struct documents *docs, uint32_t peer, struct node_dismissed more,
+			   struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct node_findings news = { .peer = peer, .dismissed = more };
+
+	return documents_edit(docs, name_of(key_of(peer, mem)), dismiss, &news, err);
 }

@@ -22,9 +22,11 @@ enum node_check {
 	NODE_CHECK_DISK,         /* Datastore.StorageMax fits on its disk */
 	NODE_CHECK_ADDRESS,      /* its URL leads to no other node */
 	NODE_CHECK_BLOCK_STORE,  /* no other node uses its block store */
+	NODE_CHECK_FINDABLE, /* the public network can find its content, if it has joined that */
 	NODE_CHECK_REACHABILITY, /* whether others can dial it; this and the rest never fail */
 	NODE_CHECK_PROVIDING,    /* whether it announces its content */
 	NODE_CHECK_FILESTORE,    /* whether its copies may depend on files outside its repository */
+	NODE_CHECK_BROWSERS,     /* whether a browser can dial it */
 	NODE_CHECKS
 };
 
@@ -68,6 +70,11 @@ struct sharers { /* the other nodes that use a node's block store */
 /* Adds a peer unless the list has it, or is full.  Pure. */
 void sharers_add(struct sharers *sharers, uint32_t peer);
 
+struct node_dismissed {          /* what an operator has seen, and wants no item for */
+	uint32_t checks;         /* a bit for each; it ends when its check passes */
+	uint64_t corrupt_blocks; /* the node's count at that time */
+};
+
 struct node_findings {
 	uint32_t peer;
 	int64_t checked_at; /* wall; 0: only other nodes have tried to connect to it */
@@ -78,7 +85,11 @@ struct node_findings {
 	bool relayed; /* copies cross its gaps through the server */
 	struct sharers
 		sharers; /* after a comparison, also those whose own checks have found this node */
+	struct node_dismissed dismissed;
 };
+
+/* Whether the result of a check belongs on the attention list.  Pure. */
+bool node_check_needs_attention(const struct node_findings *findings, enum node_check check);
 
 /* The body of its document, which the caller releases.  Pure. */
 json_t *node_findings_encode(const struct node_findings *findings);
@@ -110,16 +121,9 @@ const struct node_findings *node_findings_of(const struct node_findings *all, si
 bool node_findings_save(const struct documents *docs, const struct node_findings *findings,
 			struct err *err) MUST_CHECK;
 
-struct node_fault {
-	uint32_t peer;
-	enum node_check check;
-	const char *detail; /* one sentence with Kubo's reason; it names no CID or pin */
-	const char *remedy;
-};
-
-/* The failed checks of all members, by peer and check.  Two reads of the store. */
-bool node_faults_list(const struct documents *docs, struct arena *mem, struct node_fault **out,
-		      size_t *n, struct err *err) MUST_CHECK;
+/* Adds the checks to those that are dismissed.  A count of corrupt blocks above 0 replaces the dismissed one. */
+bool node_findings_dismiss(const struct documents *docs, uint32_t peer, struct node_dismissed more,
+			   struct err *err) MUST_CHECK;
 
 /* The document that acknowledges the pins of another store on the nodes. */
 static inline struct doc_name other_store_name(struct slice store_id)

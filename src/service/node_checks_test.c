@@ -31,17 +31,21 @@ static void save(struct test_store *t, struct node_findings findings)
 static const char *faults(struct test_store *t)
 {
 	const struct documents docs = docs_of(t);
-	struct node_fault *list;
+	struct node_findings *all;
 	const char *text = "";
 	struct err err;
 	size_t n;
 
-	assert_true(node_faults_list(&docs, t->mem, &list, &n, &err));
+	assert_true(node_findings_list(&docs, t->mem, &all, &n, &err));
 	for (size_t i = 0; i < n; i++) {
-		assert_non_null(list[i].detail);
-		assert_non_null(list[i].remedy);
-		text = arena_printf(t->mem, "%s%u:%s ", text, list[i].peer,
-				    node_check_name(list[i].check));
+		for (enum node_check check = 0; check < NODE_CHECKS; check++) {
+			if (!node_check_needs_attention(&all[i], check))
+				continue;
+			assert_non_null(all[i].results[check].detail);
+			assert_non_null(all[i].results[check].remedy);
+			text = arena_printf(t->mem, "%s%u:%s ", text, all[i].peer,
+					    node_check_name(check));
+		}
 	}
 	return text;
 }

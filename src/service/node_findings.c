@@ -18,6 +18,8 @@ const char *node_check_name(enum node_check check)
 		[NODE_CHECK_DISK] = "disk",
 		[NODE_CHECK_ADDRESS] = "address",
 		[NODE_CHECK_BLOCK_STORE] = "block_store",
+		[NODE_CHECK_FINDABLE] = "findable",
+		[NODE_CHECK_BROWSERS] = "browsers",
 		[NODE_CHECK_OWN_GC] = "own_gc",
 		[NODE_CHECK_VERSION] = "version",
 		[NODE_CHECK_REACHABILITY] = "reachability",
@@ -51,6 +53,22 @@ void sharers_add(struct sharers *sharers, uint32_t peer)
 		sharers->peers[sharers->n++] = peer;
 }
 
+static bool is_dismissed(const struct node_findings *f, enum node_check check)
+{
+	return f->dismissed.checks >> check & 1;
+}
+
+bool node_check_needs_attention(const struct node_findings *f, enum node_check check)
+{
+	const enum node_verdict verdict = f->results[check].verdict;
+
+	if (is_dismissed(f, check))
+		return false;
+	if (check == NODE_CHECK_BROWSERS)
+		return verdict == VERDICT_NOTE;
+	return check < NODE_CHECKS_THAT_FAIL && verdict == VERDICT_FAILED;
+}
+
 /* ---- the codec ---- */
 
 /* A node's words may have been cut within a character. */
@@ -82,6 +100,8 @@ json_t *node_findings_encode(const struct node_findings *f)
 
 		set_text(result, "detail", r->detail);
 		set_text(result, "remedy", r->remedy);
+		if (is_dismissed(f, check))
+			json_object_set_new(result, "dismissed", json_true());
 		json_object_set_new(results, node_check_name(check), result);
 	}
 	for (size_t i = 0; i < f->n_gaps; i++) {
@@ -90,6 +110,9 @@ json_t *node_findings_encode(const struct node_findings *f)
 		set_text(gap, "reason", f->gaps[i].reason);
 		json_array_append_new(gaps, gap);
 	}
+	if (f->dismissed.corrupt_blocks > 0)
+		json_object_set_new(body, "dismissed_corrupt_blocks",
+				    json_integer((json_int_t)f->dismissed.corrupt_blocks));
 	if (f->sharers.n > 0)
 		json_object_set_new(body, "sharers", json_array());
 	for (size_t i = 0; i < f->sharers.n; i++)
@@ -124,17 +147,23 @@ struct node_findings node_findings_decode(uint32_t peer, const json_t *body, str
 	const json_t *gaps = json_object_get(body, "gaps");
 	const json_t *sharers = json_object_get(body, "sharers");
 	const int64_t checked_at = doc_int(body, "checked_at");
+	const int64_t corrupt_blocks = doc_int(body, "dismissed_corrupt_blocks");
 	struct node_findings f = {
 		.peer = peer,
+		.dismissed.corrupt_blocks = corrupt_blocks > 0 ? (uint64_t)corrupt_blocks : 0,
 		.checked_at = checked_at > 0 && checked_at < TIME_TEXT_END ? checked_at : 0,
 		.import = text_of(body, "import", mem),
 		.gaps = arena_new_array(mem, struct node_gap, json_array_size(gaps) + 1),
 		.relayed = json_is_true(json_object_get(body, "relayed")),
 	};
 
-	for (enum node_check check = 0; check < NODE_CHECKS; check++)
-		f.results[check] =
-			decode_result(json_object_get(results, node_check_name(check)), mem);
+	for (enum node_check check = 0; check < NODE_CHECKS; check++) {
+		const json_t *result = json_object_get(results, node_check_name(check));
+
+		f.results[check] = decode_result(result, mem);
+		if (json_is_true(json_object_get(result, "dismissed")))
+			f.dismissed.checks |= UINT32_C(1) << check;
+	}
 	for (size_t i = 0; i < json_array_size(gaps); i++) {
 		const int64_t other = doc_int(json_array_get(gaps, i), "peer");
 		const char *reason = text_of(json_array_get(gaps, i), "reason", mem);
@@ -285,6 +314,9 @@ void node_findings_compare(struct node_findings *all, size_t n, struct arena *me
 	for (struct node_findings *f = all; f < all + n; f++) {
 		if (f->sharers.n > 0)
 			f->results[NODE_CHECK_BLOCK_STORE] = judge_sharing(f, mem);
+		if (is_dismissed(f, NODE_CHECK_FINDABLE) &&
+		    f->results[NODE_CHECK_FINDABLE].verdict == VERDICT_FAILED)
+			f->results[NODE_CHECK_FINDABLE].verdict = VERDICT_NOTE;
 		drop_gaps_to_strangers(f, all, n);
 		if (f->n_gaps > 0)
 			f->results[NODE_CHECK_CONNECT] = judge_gaps(f, mem);

@@ -89,7 +89,10 @@ const struct field doc_leftovers_fields[] = {
 
 const struct field doc_node_checks_fields[] = {
 	{ "checked_at", "When all checks last ran, in microseconds." },
-	{ "results", "By check: `verdict`, `detail` and `remedy`." },
+	{ "results", "By check: `verdict`, `detail`, `remedy`, and `dismissed` if an operator has "
+		     "dismissed it." },
+	{ "dismissed_corrupt_blocks",
+	  "Its count of corrupt blocks when an operator last dismissed that item." },
 	{ "import", "The node's settings that decide the CID of an upload." },
 	{ "gaps", "The nodes that it cannot connect to: `peer` and `reason`." },
 	{ "relayed", "Whether the server relays copies between these nodes." },

@@ -126,8 +126,9 @@ class Installation(servers.Story):
         self.assertGreater(metric(p)[code, item["severity"]], 0)
         until(lambda: re.search(f'attention={code} .*msg="needs attention', p.log.read_text()), "it is logged")
         self.has_run_command = False
+        fails = item["command"].startswith(("pinfold node check", "pinfold get"))
         if READS.match(item["command"]) and code not in ("checks_failed", "store_read_only", "database_nodes_down"):
-            self.as_printed(code=int(item["command"].startswith(("pinfold node check", "pinfold get"))))
+            self.as_printed(code=int(fails and code != "nodes_no_browser_address"))
         self.assertIsNone(next(steps, None))
         self.assertTrue(self.has_run_command, item["command"])
         until(lambda: code not in items(p), f"{code} is gone")

@@ -1,6 +1,6 @@
 """Every item of the attention list is provoked, found in all its outlets, and gone after its remedy (rule R19).
 
-usage: attention_test.py Content|Service|Jobs|Offsite|Database|Owners|Money|Nodes|NodeRestarts|Audiences
+usage: attention_test.py Content|Service|Jobs|Offsite|Database|Owners|Money|Nodes|NodeRestarts|Visitors|Audiences|...
 """
 
 import contextlib
@@ -15,11 +15,14 @@ import node_faults
 import servers
 from attention import SCENARIOS, Installation, OnScylla, items, metric, operator_key, scenarios, text_of
 from distributed import Member, Worker
+from hangs_test import DefaultPinfold, SlowProxy
 from lost_found_test import FOUND, plant
 from mail_test import PASSWORD, SENDER, USER, MailServer
 from node_errors_test import ERROR, FailingProxy
 from payments import PAYER, SHOP, TOKEN, FakeChain, OwnProvider, Receiver, ask, await_payment, issue
+from scrub_test import add, corrupt
 from servers import Pinfold, cid_of, peer_id, stays, until
+from sim_clock import SimClock
 from sites import Publishing
 
 from offsite import Directory
@@ -722,12 +725,12 @@ class RealNodes(Installation):
 def node_scenarios(**checks):
     """For each code, the check of node_faults.py that fails."""
 
-    def add(cls):
+    def extend(cls):
         for code, check in checks.items():
             setattr(cls, code, lambda self, check=check: self.node_fault(check))
         return scenarios(cls)
 
-    return add
+    return extend
 
 
 class WithBilling(Installation):
@@ -839,6 +842,16 @@ class Nodes(RealNodes):
         yield "about 8 MiB, most of it from owner admin"
         self.as_printed()
 
+    def nodes_corrupt_blocks(self):
+        node = self.site.second
+        cid = add(self.p, os.urandom(100), "--wait", "--replicas", "2", "--raw-leaves")["cid"]
+        corrupt(node, cid)
+        self.p.cli("node", "verify", node.id, "--deep", "--wait", code=None)
+        until(lambda: node.rpc("block/get", arg=cid, offline="true").status == 200, "it is repaired")
+        yield "corrupt blocks found: 1"
+        self.as_printed()
+        self.apply_remedy()
+
     def test_sound_nodes_need_no_attention(self):
         self.assertEqual(items(self.p), {})
 
@@ -852,6 +865,72 @@ class Nodes(RealNodes):
 )
 class NodeRestarts(RealNodes):
     pass
+
+
+class PublicNode(Installation):
+    def serve_public_node(self, address):
+        """Kubo reads its bootstrap peers only when it starts, and has no other peer, so it dials nothing."""
+        kubos = servers.Kubos(self.dir / self._testMethodName, 1, KUBO_RECOMMENDED="1")
+        self.addCleanup(kubos.stop)
+        [self.node] = kubos.nodes
+        self.p = Pinfold(self.dir / self._testMethodName, [self.node.url]).start()
+        self.addCleanup(self.p.stop)
+        self.reconfigure({"Addresses.AppendAnnounce": [address]}, is_public=False)
+        self.assertEqual(items(self.p), {})  # a private swarm
+        self.node.configure("Bootstrap", ["auto"])
+        self.p.cli("node", "check", code=1)
+
+    def reconfigure(self, settings, is_public=True):
+        for key, value in (settings | {"Bootstrap": []}).items():
+            self.node.configure(key, value)
+        self.node.restart()
+        self.node.configure("Bootstrap", ["auto"] if is_public else [])
+        announced = set(self.node.rpc("id").json["Addresses"])
+        until(lambda: [set(q.get("addresses", [])) for q in self.p.peers()] == [announced], "its addresses are known")
+        until(lambda: self.p.ask("POST", "/v1/peers/1/check").status == 200, "it is checked", every=0.3)
+
+
+@scenarios
+class Visitors(PublicNode):
+    def nodes_unfindable(self):
+        self.serve_public_node("/dns/gateway.example.org/tcp/443/tls/http")
+        yield "providing is off"
+        self.assertNotIn("nodes_no_browser_address", items(self.p))
+        self.apply_remedy()
+        self.assertIn("providing is off", self.p.cli("node", "check").stdout)
+        until(lambda: not items(self.p), "it is dismissed")
+        self.reconfigure({"Provide.Enabled": True, "Routing.Type": "dhtclient"})
+        self.assertEqual(node_faults.results(self.p, self.node)["findable"]["result"], "ok")
+        self.reconfigure({"Provide.Strategy": "mfs"})
+        until(lambda: "strategy is mfs" in json.dumps(items(self.p)), "a new fault is reported again")
+        self.reconfigure({"Provide.Strategy": "pinned+mfs"})
+
+    def nodes_no_browser_address(self):
+        self.serve_public_node("/ip4/192.0.2.1/tcp/4001")
+        self.p.cli("status", "--dismiss", "nodes_unfindable")
+        yield "that a browser can dial"
+        self.assertEqual(self.item["severity"], "info")
+        self.p.cli("status", "--dismiss", "nodes_no_browser_address")
+
+
+@scenarios
+class LongJobs(Installation):
+    def jobs_long(self):
+        node, home = self.fake(), self.dir / self._testMethodName
+        clock = SimClock(home)
+        clock.watch(node.process.pid)
+        proxy = SlowProxy(node.port, clock, "repo/gc", silent_s=10 * 60)
+        self.p = p = clock.start(DefaultPinfold(home, [f"http://127.0.0.1:{proxy.port}"]))
+        self.addCleanup(p.kill)
+        clock.until(lambda: any("foreign_pins" in peer for peer in p.peers()), "the node is known")
+        p.cli("node", "gc", "1")
+        clock.sleep(11 * 60, 5)
+        proxy.silent_s = 20 * 60  # less than three times as long
+        p.cli("node", "gc", "1")
+        clock.sleep(16 * 60, 5)
+        with clock.running():
+            yield "repo/gc: running for 1"
+        clock.sleep(5 * 60, 5)
 
 
 class Audiences(Installation):

@@ -87,6 +87,7 @@ foreach name, t : {
   'node_checks_restarts': ['node_checks_test.py', ['Restarts'], ['once', 'full']],
   'node_checks_crossings': ['node_checks_test.py', ['Crossings'], ['once', 'full']],
   'node_checks_shared_blocks': ['node_checks_test.py', ['SharedBlocks', 'OneUrl'], ['once', 'more']],
+  'node_names': ['node_names_test.py', ['Embedded', 'Remote'], ['once', 'full']],
   'node_relay': ['node_relay_test.py', ['Relay'], ['once', 'more']],
   'node_relay_swarms': ['node_relay_test.py', ['OtherSwarm'], ['once', 'full']],
   'node_relay_large': ['node_relay_test.py', ['LargeFile'], ['once', 'full']],
@@ -186,9 +187,9 @@ endforeach
 foreach name, suites : {'Content': ['more'], 'Service': ['once', 'more'], 'Owners': ['once', 'more'], 'Audiences': [],
                         'Money': ['once', 'full'], 'Database': ['once', 'more'], 'Nodes': ['once', 'more'],
                         'Jobs': ['once', 'more'], 'Servers': ['once', 'more'], 'Objectives': ['once', 'more'],
-                        'NodeRestarts': ['once', 'full']}
+                        'NodeRestarts': ['once', 'full'], 'Visitors': ['once', 'more'], 'LongJobs': ['once', 'more']}
   test('system/attention_' + name.to_lower(), test_python, args: [files('attention_test.py'), name],
-    depends: [pinfold, fake_kubo_server, skew_clock, fail_writes], suite: ['system'] + suites, timeout: 900,
+    depends: [pinfold, fake_kubo_server, skew_clock, sim_clock, fail_writes], suite: ['system'] + suites, timeout: 900,
     env: servers_env + {'SKEW_CLOCK': skew_clock.full_path(), 'FAIL_WRITES': fail_writes.full_path()})
 endforeach
 test('system/settings', test_python, args: files('settings_test.py'), depends: [pinfold, fake_kubo_server, settings_table],
@@ -285,6 +286,14 @@ foreach name, t : {
 }
   test('system/' + name, find_program('python3'), args: [files(t[0]), t[1]],
     depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env, suite: ['system'] + t[2], timeout: 1200)
+endforeach
+foreach name, t : {
+  'hangs_import': ['EachCommand.test_dag_import', 'more'],
+  'hangs_each_command': ['EachCommand', 'full'],
+  'hangs_healthy_hour': ['Healthy', 'full'],
+}
+  test('system/' + name, test_python, args: [files('hangs_test.py'), t[0]],
+    depends: [pinfold, sim_clock], env: servers_env, suite: ['system', 'once', t[1]], timeout: 1800)
 endforeach
 foreach name, t : {
   'upload_inputs': [['Inputs', 'Reply'], ['more']],

@@ -51,7 +51,8 @@ class Checks(Site):
         files = [pathlib.Path(self.site.kubos.dir, f"node{node.n}/config") for node in self.site.nodes]
         before, unpinned = [file.read_text() for file in files], self.second.put_block(b"not collected")
         peers = [json.loads(line) for line in self.p.cli("peer", "check", "--json").stdout.splitlines()]
-        expected = dict.fromkeys(SAYS, "ok") | {"reachability": "note", "providing": "note", "filestore": "ok"}
+        expected = dict.fromkeys(SAYS, "ok") | {"reachability": "note", "providing": "note"}
+        expected |= dict.fromkeys(("filestore", "findable", "browsers"), "ok")
         self.assertEqual([{c["check"]: c["result"] for c in peer["checks"]} for peer in peers], [expected] * 2)
         self.assertEqual([file.read_text() for file in files], before)
         self.assertTrue(self.second.has(unpinned))

@@ -7,6 +7,7 @@ import base64
 import json
 import os
 import pathlib
+import re
 import subprocess
 from unittest import mock
 
@@ -104,6 +105,34 @@ class OnKubo(servers.Story):
 
 
 class Repairs:
+    def test_a_count_of_corrupt_blocks_is_a_warning_until_it_is_dismissed(self):
+        node, p = self.nodes[0], self.serve(worker={"scrub_interval": "0s"})
+        cids = [add(p, os.urandom(100), "--wait", "--replicas", "2", "--raw-leaves")["cid"] for _ in range(4)]
+
+        def warning():
+            return "".join(re.findall("corrupt blocks found: .*", p.cli("status").stdout))
+
+        def rot():
+            for cid in cids:
+                corrupt(node, cid)
+            until(lambda: p.ask("POST", f"/v1/peers/{node.id}/verify", deep="true").status // 100 == 2, "it is ordered")
+            until(lambda: all(node.rpc("block/get", arg=cid, offline="true").status == 200 for cid in cids),
+                  "each copy is repaired")
+            p.cli("node", "verify", node.id, "--deep", "--wait")
+
+        for _ in range(3):
+            rot()
+        until(lambda: warning() == "corrupt blocks found: 12", "all are counted")
+        p.cli("status", "--dismiss", "nodes_corrupt_blocks")
+        until(lambda: not warning(), "it is dismissed")
+        p.stop()
+        p.start()
+        until(lambda: sorted(q.get("corrupt_blocks", 0) for q in p.peers()) == [0, 12], "the count is kept")
+        until(lambda: all(q["up"] for q in p.peers()), "the nodes are up")
+        self.assertEqual(warning(), "")
+        rot()
+        until(lambda: warning() == "corrupt blocks found: 16, of which 4 are new", "it has grown")
+
     def test_a_deep_check_shows_the_bytes_that_it_has_hashed(self):
         node = self.nodes[0]
         p = self.serve([node], worker={"scrub_interval": "0s", "scrub_rate": "100KiB"})

@@ -269,9 +269,10 @@ bool check_other_stores(struct check_step *step, struct err *err)
 	return true;
 }
 
-bool check_node_setup(struct check_step *step, struct err *err)
+static void add_failed_checks(struct check_step *step, const struct peer_row *node,
+			      const struct node_findings *findings)
 {
-	static const enum attention_code codes[NODE_CHECKS_THAT_FAIL] = {
+	static const enum attention_code codes[NODE_CHECKS] = {
 		[NODE_CHECK_CONNECT] = ATTENTION_NODES_CANNOT_CONNECT,
 		[NODE_CHECK_IDENTITY] = ATTENTION_NODES_CLONED,
 		[NODE_CHECK_IMPORT] = ATTENTION_NODES_IMPORT_DIFFERS,
@@ -284,22 +285,58 @@ bool check_node_setup(struct check_step *step, struct err *err)
 		[NODE_CHECK_DISK] = ATTENTION_NODES_DISK_TOO_SMALL,
 		[NODE_CHECK_ADDRESS] = ATTENTION_NODES_BEHIND_BALANCER,
 		[NODE_CHECK_BLOCK_STORE] = ATTENTION_NODES_SHARE_BLOCKS,
+		[NODE_CHECK_FINDABLE] = ATTENTION_NODES_UNFINDABLE,
+		[NODE_CHECK_BROWSERS] = ATTENTION_NODES_NO_BROWSERS,
 	};
-	struct node_fault *faults;
-	size_t n;
+
+	for (enum node_check check = 0; check < NODE_CHECKS; check++) {
+		const struct node_result *result = &findings->results[check];
+
+		if (!node_check_needs_attention(findings, check))
+			continue;
+		assert(codes[check] != 0);
+		add_node(step, codes[check], node, result->detail ? result->detail : "",
+			 result->remedy ? result->remedy : "");
+	}
+}
+
+/* A count below the dismissed one has begun again, as after a restore. */
+static void add_if_corrupt(struct check_step *step, const struct peer_row *row, uint64_t dismissed)
+{
+	struct worker_node node;
+	const char *detail;
+
+	if (row->wish == PEER_FORGOTTEN || !nodes_get(step->options->nodes, row->peer_no, &node))
+		return;
+	if (node.corrupt_blocks == 0 || node.corrupt_blocks == dismissed)
+		return;
+	detail = arena_printf(step->mem, "corrupt blocks found: %" PRIu64, node.corrupt_blocks);
+	if (dismissed > 0 && dismissed < node.corrupt_blocks)
+		detail = arena_printf(step->mem, "%s, of which %" PRIu64 " are new", detail,
+				      node.corrupt_blocks - dismissed);
+	add_node(step, ATTENTION_NODES_CORRUPT_BLOCKS, row, detail,
+		 "Check its disk and its memory. Then run `pinfold status --dismiss "
+		 "nodes_corrupt_blocks`.");
+}
+
+bool check_node_setup(struct check_step *step, struct err *err)
+{
+	struct node_findings *all;
+	size_t n, at = 0;
 
 	step->reads += 2;
-	if (!node_faults_list(&step->docs, step->mem, &faults, &n, err))
+	if (!node_findings_list(&step->docs, step->mem, &all, &n, err))
 		return false;
-	for (size_t i = 0; i < n; i++) {
-		const struct node_fault *fault = &faults[i];
-		const struct peer_row *node = node_list_find(step->nodes, fault->peer);
+	for (size_t i = 0; i < step->nodes.n; i++) { /* both lists are sorted */
+		const struct peer_row *node = &step->nodes.rows[i];
+		const struct node_findings *findings;
 
-		assert(fault->check < NODE_CHECKS_THAT_FAIL && codes[fault->check] != 0);
-		if (node)
-			add_node(step, codes[fault->check], node,
-				 fault->detail ? fault->detail : "",
-				 fault->remedy ? fault->remedy : "");
+		while (at < n && all[at].peer < node->peer_no)
+			at++;
+		findings = at < n && all[at].peer == node->peer_no ? &all[at] : NULL;
+		if (findings)
+			add_failed_checks(step, node, findings);
+		add_if_corrupt(step, node, findings ? findings->dismissed.corrupt_blocks : 0);
 	}
 	return true;
 }

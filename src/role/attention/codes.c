@@ -289,6 +289,27 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "nodes run a version of Kubo with known vulnerabilities.",
 		.command = "pinfold node check",
 	},
+	[ATTENTION_NODES_CORRUPT_BLOCKS] = {
+		.name = "nodes_corrupt_blocks",
+		.severity = SEVERITY_WARNING,
+		.one = "node has had corrupt blocks, so its disk may be failing.",
+		.many = "nodes have had corrupt blocks, so their disks may be failing.",
+		.command = "pinfold node verify NODE --deep --wait",
+	},
+	[ATTENTION_NODES_UNFINDABLE] = {
+		.name = "nodes_unfindable",
+		.severity = SEVERITY_WARNING,
+		.one = "node does not announce its pins, so visitors cannot find them.",
+		.many = "nodes do not announce their pins, so visitors cannot find them.",
+		.command = "pinfold node check",
+	},
+	[ATTENTION_NODES_NO_BROWSERS] = {
+		.name = "nodes_no_browser_address",
+		.severity = SEVERITY_INFO,
+		.one = "node has no address that a browser can dial.",
+		.many = "nodes have no address that a browser can dial.",
+		.command = "pinfold node check",
+	},
 	[ATTENTION_OPT_OUTS_EXPOSED] = {
 		.name = "opt_outs_exposed",
 		.severity = SEVERITY_WARNING,

@@ -3,6 +3,7 @@
 #include "role/api/pin_json.h"
 #include "role/api/v1/v1_risks.h"
 #include "service/lost_server.h"
+#include "service/node_checks.h"
 #include "service/offsite_state.h"
 
 #define SUMMARY_EXAMPLES 5
@@ -122,9 +123,69 @@ bool v1_attention(struct call *c, struct err *err)
 	return reply_json(c, 200);
 }
 
-static bool dismiss_lost_server(const struct documents *docs, struct err *err)
+static struct documents docs_of(const struct call *c)
 {
-	return lost_server_dismiss(docs->store, err);
+	return (struct documents){ .store = c->api->options.store, .clock = c->api->options.clock };
+}
+
+static bool dismiss_lost_server(struct call *c, struct err *err)
+{
+	return lost_server_dismiss(c->api->options.store, err);
+}
+
+static bool dismiss_offsite(struct call *c, struct err *err)
+{
+	const struct documents docs = docs_of(c);
+
+	return offsite_status_dismiss(&docs, err);
+}
+
+static bool dismiss_corrupt_blocks(struct call *c, struct err *err)
+{
+	const struct documents docs = docs_of(c);
+	struct worker_node node;
+	struct peer_row *rows;
+	size_t n;
+
+	if (!store_peers(docs.store, c->mem, &rows, &n, err))
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		if (!nodes_get(c->api->options.nodes, rows[i].peer_no, &node) ||
+		    node.corrupt_blocks == 0)
+			continue;
+		if (!node_findings_dismiss(
+			    &docs, rows[i].peer_no,
+			    (struct node_dismissed){ .corrupt_blocks = node.corrupt_blocks }, err))
+			return false;
+	}
+	return true;
+}
+
+/* Only on the nodes that have it now, so that a later node is reported again. */
+static bool dismiss_check(struct call *c, enum node_check check, struct err *err)
+{
+	const struct node_dismissed more = { .checks = UINT32_C(1) << check };
+	const struct documents docs = docs_of(c);
+	struct node_findings *all;
+	size_t n;
+
+	if (!node_findings_list(&docs, c->mem, &all, &n, err))
+		return false;
+	for (size_t i = 0; i < n; i++)
+		if (node_check_needs_attention(&all[i], check) &&
+		    !node_findings_dismiss(&docs, all[i].peer, more, err))
+			return false;
+	return true;
+}
+
+static bool dismiss_unfindable(struct call *c, struct err *err)
+{
+	return dismiss_check(c, NODE_CHECK_FINDABLE, err);
+}
+
+static bool dismiss_no_browsers(struct call *c, struct err *err)
+{
+	return dismiss_check(c, NODE_CHECK_BROWSERS, err);
 }
 
 bool v1_dismiss_attention(struct call *c, struct err *err)
@@ -134,24 +195,26 @@ bool v1_dismiss_attention(struct call *c, struct err *err)
 		typeof(dismiss_lost_server) *dismiss;
 	} items[] = {
 		{ .code = ATTENTION_SERVERS_MISSING, .dismiss = dismiss_lost_server },
-		{ .code = ATTENTION_OFFSITE_TURNED_OFF, .dismiss = offsite_status_dismiss },
+		{ .code = ATTENTION_OFFSITE_TURNED_OFF, .dismiss = dismiss_offsite },
+		{ .code = ATTENTION_NODES_CORRUPT_BLOCKS, .dismiss = dismiss_corrupt_blocks },
+		{ .code = ATTENTION_NODES_UNFINDABLE, .dismiss = dismiss_unfindable },
+		{ .code = ATTENTION_NODES_NO_BROWSERS, .dismiss = dismiss_no_browsers },
 	};
-	const struct documents docs = { .store = c->api->options.store,
-					.clock = c->api->options.clock };
 
 	for (size_t i = 0; i < ARRAY_LEN(items); i++) {
 		const char *code = attention_kind(items[i].code)->name;
 
 		if (!slice_eq_str(c->params[0], code))
 			continue;
-		if (!items[i].dismiss(&docs, err))
+		if (!items[i].dismiss(c, err))
 			return false;
 		order_log(c, "dismiss", code, "", "");
-		reply_when_durable(c, store_mark(docs.store));
+		reply_when_durable(c, store_mark(c->api->options.store));
 		return reply_empty(c, 204);
 	}
 	return reply_error(c, API_INVALID,
-			   "Only servers_missing and offsite_turned_off can be dismissed. Every "
+			   "Only servers_missing, offsite_turned_off, nodes_corrupt_blocks, "
+			   "nodes_unfindable and nodes_no_browser_address can be dismissed. Every "
 			   "other item ends when its cause is removed.");
 }
 
