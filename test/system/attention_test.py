@@ -104,6 +104,7 @@ class Content(Installation):
         p.cli("node", "pause", "1")
         by_default, asked = p.pin(cid_of("by default"), zoned), p.pin(cid_of("asked"), greedy, zones=["nowhere"])
         p.pin(cid_of("waits"))
+        p.cli("node", "set", "1", "--name", "changed-since")
         stays(lambda: "pins_unplaced" not in items(p), "a short wait is no item", 1)
         self.set_clock_ahead(6 * 60)
         yield "Every suitable node is paused"

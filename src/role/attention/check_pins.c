@@ -301,10 +301,9 @@ static uint64_t placement_set_at(const struct fact *revision)
 }
 
 /* Whether a tenant has asked for what the nodes could never give.  A node that an operator has changed or removed
- * since then may have been suitable. */
-static bool asks_too_much(struct check_step *step, const struct request *r)
+ * after `asked_at` may have been suitable. */
+static bool asks_too_much(struct check_step *step, const struct request *r, uint64_t asked_at)
 {
-	const uint64_t asked_at = placement_set_at(r->revision);
 	int32_t suitable = 0;
 
 	for (size_t i = 0; i < step->nodes.n; i++) {
@@ -360,7 +359,7 @@ static void judge_unplaced(struct check_step *step, const struct cid_pins *pins,
 
 	if (waited_us < UNPLACED_US || request_only_keeps(r) || risk_in(step, pins, r) != RISK_NONE)
 		return;
-	if (!asks_too_much(step, r))
+	if (!asks_too_much(step, r, UINT64_MAX)) /* a node that was suitable would have a copy */
 		add_pin_with(step, ATTENTION_PINS_UNPLACED, pins, r, why_unplaced(step, r));
 }
 
@@ -377,8 +376,9 @@ static void judge_shortage(struct check_step *step, const struct cid_pins *pins,
 		judge_unplaced(step, pins, r);
 	if (count.pinned > 0 && (int32_t)count.desired < r->revision->rf_min)
 		add_pin(step,
-			asks_too_much(step, r) ? ATTENTION_PINS_EXCEED_NODES
-					       : ATTENTION_PINS_SHORT_OF_NODES,
+			asks_too_much(step, r, placement_set_at(r->revision))
+				? ATTENTION_PINS_EXCEED_NODES
+				: ATTENTION_PINS_SHORT_OF_NODES,
 			pins, r);
 }
 
