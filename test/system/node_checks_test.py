@@ -158,6 +158,7 @@ class SharedBlocks(servers.Story):
         for node in self.nodes:
             self.assertIn("shares its block store", p.cli("node", "gc", node.id, "--wait", code=1).stderr)
         self.assertEqual([self.first.has(cid) for cid in cids], [True, True])
+        until(lambda: "critical nodes_share_blocks" in p.cli("status", "--check", code=None).stdout, "it is found", 30)
 
 
 class Balancer(Proxy):

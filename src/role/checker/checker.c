@@ -13,6 +13,7 @@ struct watched {
 	bool listed;
 	uint32_t peer; /* 0: it is not up */
 	unsigned clones;
+	int64_t gc_failed_at;
 };
 
 struct checker {
@@ -52,6 +53,8 @@ static void read_states(struct checker *c)
 		w->clones += worker_node_is_clone(&node);
 		if (node.state == NODE_UP)
 			w->peer = node.peer_no;
+		if (node.gc_failed && node.gc_at > w->gc_failed_at)
+			w->gc_failed_at = node.gc_at;
 	}
 }
 
@@ -71,6 +74,7 @@ static size_t watch(struct checker *c, int64_t now_us)
 			continue;
 		}
 		check_schedule_see(&w->schedule, w->peer > 0, w->clones, now_us);
+		check_schedule_see_collection(&w->schedule, w->gc_failed_at, now_us);
 		n++;
 	}
 	return n;

@@ -4,15 +4,26 @@
 
 #define SETTLE_US US_PER_S /* for the report with the node's addresses to reach the store */
 
+static void make_all_due(struct check_schedule *s, int64_t now_us)
+{
+	s->all_at = s->connections_at = now_us + SETTLE_US;
+	s->misses = 0;
+	s->repeats_until = 0;
+}
+
 void check_schedule_see(struct check_schedule *s, bool up, unsigned clones, int64_t now_us)
 {
-	if (up && (!s->up || clones != s->clones)) {
-		s->all_at = s->connections_at = now_us + SETTLE_US;
-		s->misses = 0;
-		s->repeats_until = 0;
-	}
+	if (up && (!s->up || clones != s->clones))
+		make_all_due(s, now_us);
 	s->up = up;
 	s->clones = clones;
+}
+
+void check_schedule_see_collection(struct check_schedule *s, int64_t failed_at, int64_t now_us)
+{
+	if (failed_at != 0 && failed_at != s->gc_failed_at)
+		make_all_due(s, now_us);
+	s->gc_failed_at = failed_at;
 }
 
 int64_t check_schedule_next(const struct check_schedule *s, bool alone, enum checkup_scope *scope)

@@ -12,13 +12,18 @@
 struct check_schedule { /* zeroed at first */
 	bool up;
 	unsigned clones;
-	unsigned misses; /* checks in a row that have not reached the node */
+	int64_t gc_failed_at; /* wall */
+	unsigned misses;      /* checks in a row that have not reached the node */
 	int64_t all_at, connections_at;
 	int64_t repeats_until; /* an earlier check of all is a CHECKUP_REPEAT */
 };
 
 /* Takes the node's state.  All checks become due when it comes up, or a clone of it comes or goes. */
 void check_schedule_see(struct check_schedule *s, bool up, unsigned clones, int64_t now_us);
+
+/* Takes the time at which its last garbage collection has failed, or 0.  A new failure makes all checks due, because
+ * the worker may have found a shared block store. */
+void check_schedule_see_collection(struct check_schedule *s, int64_t failed_at, int64_t now_us);
 
 /* When its next check is due, and which; INT64_MAX: never.  `alone`: no other node is known. */
 int64_t check_schedule_next(const struct check_schedule *s, bool alone, enum checkup_scope *scope);

@@ -35,6 +35,11 @@ static void a_node_is_checked_when_it_comes_up_returns_and_daily(void **state UN
 	}
 	check_schedule_see(&s, true, 1, NOW);
 	assert_next(&s, false, CHECKUP_ALL, US_PER_S);
+	for (int seen = 0; seen < 2; seen++) {
+		check_schedule_done(&s, CHECKUP_ALL, CHECKUP_SETTLED, 2, NOW);
+		check_schedule_see_collection(&s, 7, NOW);
+		assert_next(&s, true, CHECKUP_ALL, seen ? CHECK_DAILY_US : US_PER_S);
+	}
 }
 
 static void faults_and_misses_are_checked_sooner_and_many_nodes_later(void **state UNUSED)
