@@ -131,3 +131,20 @@ bool sharers_find(const struct batch_options *batch, const struct peer_row *cons
 	findings->results[NODE_CHECK_BLOCK_STORE] = result_of(&s);
 	return true;
 }
+
+bool sharers_refuse_collection(const struct documents *docs, uint32_t peer, struct arena *mem,
+			       const char **refusal, struct err *err)
+{
+	uint32_t sharer;
+
+	*refusal = NULL;
+	if (!node_sharer_read(docs, peer, &sharer, err))
+		return false;
+	if (sharer > 0)
+		*refusal = arena_printf(
+			mem,
+			"Node %u shares its block store with node %u, whose content a "
+			"collection would delete. Separate them, and run `pinfold node check`.",
+			peer, sharer);
+	return true;
+}

@@ -9,6 +9,11 @@
 #include "nodes/batch.h"
 #include "service/node_checks.h"
 
+/* Sets *refusal to a sentence if the stored findings forbid a garbage collection on the node, and else to NULL.  Every
+ * order of a collection asks this first, because a worker of 0.5.0 does not. */
+bool sharers_refuse_collection(const struct documents *docs, uint32_t peer, struct arena *mem,
+			       const char **refusal, struct err *err) MUST_CHECK;
+
 /* Asks up to SHARERS_ASKED_MAX of the other nodes that are `up`.  `findings` has the sharers that are known, and gets the
  * result.  A known sharer stays until it has answered that it lacks a block.  False only if the server stops. */
 bool sharers_find(const struct batch_options *batch, const struct peer_row *const *up, size_t n_up,

@@ -123,7 +123,8 @@ class SharedBlocks(servers.Story):
 
     def serve(self):
         """The second node has a remote worker."""
-        p = servers.Pinfold(self.home, [self.first.url]).start()
+        self.cluster_port = servers.free_port()
+        p = servers.Pinfold(self.home, [self.first.url], ipfs_cluster_listen=f"127.0.0.1:{self.cluster_port}").start()
         self.addCleanup(p.stop)
         until(p.peers, "the first node is peer 1")
         worker = Worker(self.home / "worker", [p.url], p.owner_key("ops", "worker"), [self.second.url])
@@ -138,6 +139,9 @@ class SharedBlocks(servers.Story):
         until(lambda: all("block_store" in failed(p, node) for node in self.nodes), "both nodes are named")
         self.assertIn("share a block store", until(lambda: p.cli("status", "--check", code=None).returncode and
                                                    p.cli("status").stdout, "it is critical"))
+        # The server refuses it itself, because a worker of 0.5.0 would not.
+        collected = servers.ask(self.cluster_port, "POST", "/ipfs/gc", headers={"Authorization": f"Bearer {p.key}"})
+        self.assertEqual(collected.body.count(b"shares its block store with node"), 2, collected.body)
         self.second.kill()
         p.cli("node", "check", self.first.id, code=1)
         self.assertIn("shares its block store with node 2", p.cli("node", "gc", self.first.id, code=1).stderr)

@@ -1,4 +1,5 @@
 /* POST /ipfs/gc, and repo/gc of the proxy: collects garbage on one node after another, and replies as each finishes. */
+#include "nodes/sharers.h"
 #include "role/api/ipfs_cluster/ic.h"
 
 struct collecting {
@@ -34,14 +35,31 @@ static void write_result(struct collecting *g, uint64_t removed, const char *err
 	json_end_object(&g->w);
 }
 
+/* Why the next node must not be ordered to collect, or NULL. */
+static const char *refusal_of(struct collecting *g, uint32_t peer_no, struct arena *mem)
+{
+	const struct api_options *o = &g->c->api->options;
+	const char *refusal;
+	struct err why;
+
+	if (sharers_refuse_collection(&(struct documents){ .store = o->store, .clock = o->clock },
+				      peer_no, mem, &refusal, &why))
+		return refusal;
+	return arena_printf(mem, "cannot read the node's checks: %s", why.text);
+}
+
 /* False: wait. */
 static bool advance(struct collecting *g)
 {
 	struct nodes *nodes = g->c->api->options.nodes;
 	uint32_t peer_no = g->peers.at[g->at].peer_no;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const char *refusal = g->ordered ? NULL : refusal_of(g, peer_no, mem);
 	struct worker_node node;
 
-	if (!nodes_get(nodes, peer_no, &node) || node.state != NODE_UP) {
+	if (refusal) {
+		write_result(g, 0, refusal);
+	} else if (!nodes_get(nodes, peer_no, &node) || node.state != NODE_UP) {
 		write_result(g, 0, "the node is unreachable");
 	} else if (g->ordered && node.gc_at != g->last_done) {
 		write_result(g, node.gc_failed ? 0 : node.gc_collected,

@@ -1,4 +1,5 @@
 /* v1_orders.c -- what an operator orders: a rebalance, a collection on a node. */
+#include "nodes/sharers.h"
 #include "role/api/call.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "service/bindings.h"
@@ -74,7 +75,7 @@ bool v1_gc_peer(struct call *c, struct err *err)
 	const struct api_options *o = &c->api->options;
 	struct peer_row *row;
 	bool force = false;
-	uint32_t sharer;
+	const char *refusal;
 
 	if (!v1_read_flag(c, "force", &force))
 		return true;
@@ -84,16 +85,11 @@ bool v1_gc_peer(struct call *c, struct err *err)
 		return true;
 	if (!o->nodes)
 		return reply_error(c, API_UNAVAILABLE, "this server does not manage Kubo nodes");
-	if (!node_sharer_read(&(struct documents){ .store = o->store, .clock = o->clock },
-			      row->peer_no, &sharer, err))
+	if (!sharers_refuse_collection(&(struct documents){ .store = o->store, .clock = o->clock },
+				       row->peer_no, c->mem, &refusal, err))
 		return false;
-	if (sharer > 0)
-		return reply_error(c, API_CONFLICT,
-				   arena_printf(c->mem,
-						"Node %u shares its block store with node %u, "
-						"whose content a collection would delete. Separate "
-						"them, and run `pinfold node check`.",
-						row->peer_no, sharer));
+	if (refusal)
+		return reply_error(c, API_CONFLICT, refusal);
 	switch (nodes_collect(o->nodes, row->peer_no, force)) {
 	case WORKER_GC_ORDERED:
 		order_log(c, "gc", arena_printf(c->mem, "%u", row->peer_no), "",
