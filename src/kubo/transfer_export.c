@@ -6,6 +6,9 @@
 
 #define BURST_US (50 * US_PER_MS)
 
+/* Kubo's exporter has crashed, as it does on a sound block with a BLAKE3 digest of more than 32 bytes. */
+#define EXPORT_PANIC "internal error during CAR export"
+
 bool transfer_export_admits(struct transfer *t, size_t bytes)
 {
 	const int64_t now = clock_mono_us(t->node->clock);
@@ -43,7 +46,8 @@ bool transfer_export_judge(struct transfer *t)
 		if (done->outcome == KUBO_OK) {
 			done->outcome = KUBO_UNKNOWN;
 			(void)snprintf(done->text, sizeof(done->text), "%s", t->first_error);
-		} else if (done->outcome == KUBO_UNKNOWN && is_kubos) {
+		} else if (done->outcome == KUBO_UNKNOWN && is_kubos &&
+			   !strstr(done->text, EXPORT_PANIC)) {
 			done->outcome = KUBO_NOT_LOCAL;
 			done->check.unreadable = true;
 		}

@@ -15,6 +15,7 @@ import servers
 from cli_terminal_test import open_terminal, read_all
 from distributed import Worker
 from servers import stays, until
+from tenants import FORM, form
 
 CHUNK = 1024
 
@@ -118,7 +119,8 @@ class Repairs:
             until(lambda: p.ask("POST", f"/v1/peers/{node.id}/verify", deep="true").status // 100 == 2, "it is ordered")
             until(lambda: all(node.rpc("block/get", arg=cid, offline="true").status == 200 for cid in cids),
                   "each copy is repaired")
-            p.cli("node", "verify", node.id, "--deep", "--wait")
+            # An order joins a check that still runs, and that one has found damage.
+            until(lambda: p.cli("node", "verify", node.id, "--deep", "--wait", code=None).returncode == 0, "it is sound")
 
         for _ in range(3):
             rot()
@@ -132,6 +134,14 @@ class Repairs:
         self.assertEqual(warning(), "")
         rot()
         until(lambda: warning() == "corrupt blocks found: 16, of which 4 are new", "it has grown")
+
+    def test_a_block_that_kubo_cannot_export_is_not_damaged(self):
+        node, p = self.nodes[0], self.serve(self.nodes[:1])
+        reply = servers.ask(node.port, "POST", "/api/v0/block/put?mhtype=blake3&mhlen=64", form(b"sound"), FORM)
+        pin = self.pin(reply.json["Key"])
+        p.cli("pin", "verify", pin, "--wait", code=1)
+        until(lambda: "pins_unchecked" in p.cli("status", "--check", code=None).stdout, "it is only unchecked", 30)
+        self.assertEqual((p.status(pin), p.peers()[0].get("corrupt_blocks")), ("pinned", None))
 
     def test_a_deep_check_shows_the_bytes_that_it_has_hashed(self):
         node = self.nodes[0]

@@ -166,11 +166,11 @@ static bool conclude(struct node *node, const struct scrub_reader *reader,
 	bool found;
 
 	if (done->kind == KUBO_DAG_EXPORT &&
-	    (done->outcome == KUBO_CORRUPT || done->check.unreadable)) {
+	    (done->outcome == KUBO_CORRUPT || done->check.unreadable))
 		scrub_note_corrupt(node, true);
-		if (node->scrub.state.corrupt_present == 0) /* repo/verify will give the number */
-			scrub_count_corrupt(node, 1);
-	}
+	/* On a newer Kubo, the repo/verify of the repair counts all blocks. */
+	if (done->outcome == KUBO_CORRUPT && !kubo_can_drop_blocks(node->agent))
+		scrub_count_corrupt(node, node->scrub.state.corrupt_present + 1);
 	if (damage) /* a block can belong to many copies */
 		recent_forget(&node->scrub.queue, NULL);
 	counts->intact += done->outcome == KUBO_OK && (reader->ordered || !is_urgent(node, reader));

@@ -293,6 +293,23 @@ static void corrupt_blocks_that_stay_behind_do_not_count_as_a_new_copy(void **st
 	assert_int_equal(check_of(r, 1), CHECK_NONE);
 }
 
+static void corrupt_blocks_are_counted_on_a_kubo_that_cannot_delete_them(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(2, 1000, 0);
+	struct worker_node node;
+
+	fake_kubo_knobs(r->fake, 0)->agent = "kubo/0.38.0/";
+	for (unsigned i = 0; i < 2; i++) {
+		roles_restart_worker(r);
+		roles_run(r, 10 * US_PER_S);
+		fake_kubo_damage(r->fake, 0, roles_text(r, i), FAKE_CORRUPT);
+		assert_true(order(r, "ada", i));
+		roles_run(r, 10 * US_PER_MIN);
+		assert_true(worker_node_of(r->worker, PEER, &node));
+		assert_int_equal(node.corrupt_blocks, i + 1);
+	}
+}
+
 static void a_deleted_block_has_all_copies_checked(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(2, 1000, 30 * US_PER_DAY);
@@ -398,6 +415,7 @@ int main(void)
 		cmocka_unit_test(other_copies_that_lose_a_corrupt_block_are_found),
 		cmocka_unit_test(damage_is_remembered_across_restarts_and_retries),
 		cmocka_unit_test(corrupt_blocks_that_stay_behind_do_not_count_as_a_new_copy),
+		cmocka_unit_test(corrupt_blocks_are_counted_on_a_kubo_that_cannot_delete_them),
 		cmocka_unit_test(a_deleted_block_has_all_copies_checked),
 		cmocka_unit_test(a_pin_that_is_gone_with_its_blocks_is_lost_and_not_charged),
 		cmocka_unit_test(an_upload_is_read_once_and_an_adopted_pin_is_not),
