@@ -1,6 +1,7 @@
 #include "nodes/pool.h"
 
 #include <assert.h>
+#include <limits.h>
 #include <unistd.h>
 
 #include "base/alloc.h"
@@ -60,36 +61,18 @@ static bool qualifies(const struct peer_row *peer, const struct node_needs *need
 	       (needs->zones.n == 0 || slice_list_has(needs->zones, peer->zone));
 }
 
-/* The peers as placement sees them, numbered by their index. */
-static struct place_peer *weigh(const struct peer_row *peers, size_t n,
-				const struct node_needs *needs, struct arena *mem)
-{
-	struct place_peer *places = arena_new_array(mem, struct place_peer, n);
-
-	for (size_t i = 0; i < n; i++) {
-		const struct peer_row *p = &peers[i];
-		const bool is_usable = qualifies(p, needs) && p->down_reason.len == 0;
-
-		places[i] = (struct place_peer){ .peer_no = (uint32_t)i,
-						 .peer_id = p->peer_id,
-						 .zone = p->zone,
-						 .health = is_usable ? HEALTH_UP : HEALTH_DEAD,
-						 .free_bytes = p->free_bytes,
-						 .capacity_bytes = p->capacity_bytes };
-	}
-	weights_set(places, n, mem);
-	return places;
-}
-
 /* Lower is better.  An upload cannot move to another node, so only one that surely fits goes by the nodes' fill. */
-static unsigned fill_rank(const struct place_peer *peer, const struct node_needs *needs)
+static unsigned fill_rank(const struct peer_row *peer, const struct node_needs *needs)
 {
-	const bool fits = needs->is_exact && peer->free_bytes / ROOMY_TIMES >= needs->bytes;
-
-	return fits ? peer->weight.fill_steps : UINT8_MAX;
+	if (!needs->is_exact || peer->free_bytes / ROOMY_TIMES < needs->bytes)
+		return UINT_MAX;
+	if (peer->free_bytes >= peer->capacity_bytes)
+		return 0;
+	return (unsigned)((1 - (double)peer->free_bytes / (double)peer->capacity_bytes) /
+			  FILL_STEP);
 }
 
-static bool is_better(const struct place_peer *a, const struct place_peer *b,
+static bool is_better(const struct peer_row *a, const struct peer_row *b,
 		      const struct node_needs *needs)
 {
 	bool preferred = slice_list_has(needs->preferred, a->peer_id);
@@ -123,7 +106,6 @@ static void borrow_best(const struct node_pool *pool, struct node_loan *loan,
 			const struct node_needs *needs, const struct peer_row *peers, size_t n,
 			bool faulty, struct arena *mem)
 {
-	const struct place_peer *places = weigh(peers, n, needs, mem);
 	bool *tried = arena_new_array(mem, bool, n);
 
 	while (!loan->link) {
@@ -131,7 +113,7 @@ static void borrow_best(const struct node_pool *pool, struct node_loan *loan,
 
 		for (size_t i = 0; i < n; i++)
 			if (!tried[i] && qualifies(&peers[i], needs) &&
-			    (!best || is_better(&places[i], &places[best - peers], needs)))
+			    (!best || is_better(&peers[i], best, needs)))
 				best = &peers[i];
 		if (!best)
 			return;
@@ -170,8 +152,7 @@ static void borrow_or_wait(struct node_pool *pool, struct node_loan *loan,
 	for (int64_t slept = 0; slept < ARRIVAL_US; slept += ARRIVAL_POLL_US) {
 		borrow_best(pool, loan, needs, peers, n, false, mem);
 		/* The command that fails on such a node may not be needed. */
-		if (!loan->link)
-			borrow_best(pool, loan, needs, peers, n, true, mem);
+		borrow_best(pool, loan, needs, peers, n, true, mem);
 		if (loan->link || clock_mono_us(pool->clock) >= until ||
 		    !expects_node(pool, needs, peers, n))
 			return;
@@ -219,7 +200,7 @@ static struct place_result place_further(const struct node_pool *pool,
 					 struct further_needs further, const struct peer_row *first,
 					 const struct peer_row *peers, size_t n, struct arena *mem)
 {
-	struct place_peer *places = weigh(peers, n, needs, mem);
+	struct place_peer *places = arena_new_array(mem, struct place_peer, n);
 	struct place_held *held = arena_new_array(mem, struct place_held, n);
 	const bool is_busy = slots_held(pool->uploads) > FEW_UPLOADS;
 	struct place_ask ask = { .replicas = (int32_t)further.n + 1,
@@ -235,8 +216,14 @@ static struct place_result place_further(const struct node_pool *pool,
 		const bool is_usable =
 			p == first || (qualifies(p, needs) && may_be_further(pool, p, is_busy));
 
-		places[i].health = is_usable ? HEALTH_UP : HEALTH_DEAD;
+		places[i] = (struct place_peer){ .peer_no = (uint32_t)i,
+						 .peer_id = p->peer_id,
+						 .zone = p->zone,
+						 .health = is_usable ? HEALTH_UP : HEALTH_DEAD,
+						 .free_bytes = p->free_bytes,
+						 .capacity_bytes = p->capacity_bytes };
 	}
+	weights_set(places, n, mem);
 	held[first - peers].hold = HOLD_PINNED;
 	rand_init_system(&rand);
 	ask.seed = rand_u64(&rand);

@@ -2,8 +2,7 @@
 
 #include <stdlib.h>
 
-#define FILL_STEP   0.04 /* of the capacity */
-#define BACKLOG_MIN 16   /* copies */
+#define BACKLOG_MIN 16 /* copies */
 
 static int compare_doubles(const void *pa, const void *pb)
 {

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "reconcile/placement.h"
 
+#define FILL_STEP      0.04           /* of the capacity */
 #define BACKLOG_AGE_US (5 * US_PER_S) /* a copy that was assigned since is no backlog yet */
 
 /* Sets the `weight` of all peers from their other members. */

@@ -82,19 +82,26 @@ static void an_upload_that_surely_fits_goes_to_the_emptier_node(void **state UNU
 		uint32_t peer_no;
 	} cases[] = {
 		{ .needs = { .bytes = 1000, .is_exact = true }, .peer_no = 1 },
+		{ .needs = { .bytes = 20000, .is_exact = true }, .peer_no = 3 },
 		{ .needs = { .bytes = 50000, .is_exact = true }, .peer_no = 2 },
 		{ .needs = { .bytes = 1 }, .peer_no = 2 },
 	};
-	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 2 });
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 3 });
 	const struct slot_limits uploads = { .held = 1, .held_per_owner = 1 };
 	struct late_nodes nodes = { .base.ops = &ops };
 	struct node_pool *pool = node_pool_new(&nodes.base, r->store, &r->clock, uploads);
 
 	fake_kubo_knobs(r->fake, 0)->storage_max = 100000;
 	fake_kubo_knobs(r->fake, 1)->storage_max = 2000000;
-	fake_kubo_content(r->fake, roles_text(r, 0), 200000, 1);
-	fake_kubo_fetch(r->fake, 0, NULL, FAKE_KUBO_NEVER);
-	fake_kubo_put_pin(r->fake, 1, roles_text(r, 0), KUBO_RECURSIVE, "foreign");
+	fake_kubo_knobs(r->fake, 2)->storage_max = 500000;
+	fake_kubo_content(r->fake, roles_text(r, 1), 800000, 1);
+	fake_kubo_content(r->fake, roles_text(r, 2), 50000, 1);
+	for (unsigned n = 0; n < 3; n++)
+		fake_kubo_fetch(r->fake, n, NULL, FAKE_KUBO_NEVER);
+	for (unsigned n = 1; n < 3; n++) { /* they are 40 % and 10 % full */
+		fake_kubo_fetch(r->fake, n, roles_text(r, n), FAKE_KUBO_LOCAL);
+		fake_kubo_put_pin(r->fake, n, roles_text(r, n), KUBO_RECURSIVE, "foreign");
+	}
 	roles_run(r, US_PER_MIN);
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		struct node_loan loan;
