@@ -6,6 +6,6 @@ offsite = declare_dependency(
     include_directories: inc, dependencies: offsite_needs),
   include_directories: inc, dependencies: offsite_needs)
 
-foreach t : ['s3', 'sealed_store', 'verify']
+foreach t : ['objects', 's3', 'sealed_store', 'verify']
   test('offsite/' + t, executable('offsite_' + t + '_test', t + '_test.c', dependencies: [offsite, cmocka]), suite: 'unit')
 endforeach

@@ -95,6 +95,7 @@ bool objects_put(struct objects *o, const char *key, struct slice bytes,
 bool objects_get(struct objects *o, const char *key, struct buf *out, bool *found, struct err *err)
 {
 	out->len = 0;
+	jobs_progress(o->options.jobs);
 	return check_running(o, err) && o->ops->get(o, key, out, found, err);
 }
 
@@ -144,6 +145,7 @@ bool objects_list(struct objects *o, const char *folder, struct object_cursor *c
 		  struct arena *mem, struct object_page *page, struct err *err)
 {
 	assert(!cursor->is_done);
+	jobs_progress(o->options.jobs);
 	return check_running(o, err) && o->ops->list(o, folder, cursor, mem, page, err);
 }
 

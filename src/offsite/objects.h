@@ -12,6 +12,7 @@
 #include "auth/bytes.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/jobs.h"
 
 #define OBJECT_MAX     ((size_t)64 << 20)
 #define OBJECTS_MARKER "pinfold-offsite"
@@ -27,6 +28,7 @@ struct objects_options { /* what it points to outlives the objects */
 	struct credential access_key, secret_key, session_token;
 	const char *region;          /* empty: that of the URL */
 	const atomic_bool *stopping; /* may be NULL */
+	struct jobs *jobs; /* may be NULL; each read counts as progress of its thread's work */
 	/* May be NULL.  It is asked before each attempt to write or delete. */
 	bool (*may_write)(void *ctx, struct err *err);
 	void *may_write_ctx;

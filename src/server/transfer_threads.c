@@ -118,6 +118,7 @@ static bool open_offsite(struct server *s, struct transfer_threads *t, struct er
 	};
 
 	options.place.stopping = &t->stopping;
+	options.place.jobs = store_jobs(s->store);
 	return objects_open(&options.place, &t->options.offsite, err) &&
 	       keeper_new(&options, &t->keeper, err);
 }
