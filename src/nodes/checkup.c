@@ -167,6 +167,17 @@ static bool check_connections(struct run *r, struct err *err)
 	return true;
 }
 
+static bool check_gateway(struct run *r, enum checkup_outcome *outcome, struct err *err)
+{
+	struct batch_call call = { .peer = r->findings.peer,
+				   .command = kubo_probe_command(PROBE_GATEWAY, r->mem) };
+
+	if (!batch_run(&r->batch, &call, 1, PROBES_US, r->mem, err))
+		return false;
+	*outcome = call.err.code == ERR_NONE ? CHECKUP_SETTLED : CHECKUP_UNSETTLED;
+	return true;
+}
+
 bool checkup_run(const struct checkup *checkup, uint32_t peer, enum checkup_scope scope,
 		 enum checkup_outcome *outcome, struct err *err)
 {
@@ -181,6 +192,8 @@ bool checkup_run(const struct checkup *checkup, uint32_t peer, enum checkup_scop
 		.mem = mem,
 	};
 
+	if (scope == CHECKUP_GATEWAY)
+		return check_gateway(&r, outcome, err);
 	if (!find_members(&r, err))
 		return false;
 	if (r.at == r.n_up)

@@ -25,6 +25,7 @@ struct checkup {
 };
 
 enum checkup_scope {
+	CHECKUP_GATEWAY, /* only whether it answers; nothing is stored */
 	CHECKUP_CONNECTIONS,
 	CHECKUP_REPEAT, /* as CHECKUP_ALL, but it writes no block if the block store has passed */
 	CHECKUP_ALL

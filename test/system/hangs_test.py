@@ -2,7 +2,7 @@
 
 The server has its default timers, and runs on a simulated clock.
 
-usage: hangs_test.py EachCommand|Healthy
+usage: hangs_test.py EachCommand|Gateway|Healthy
 """
 
 import concurrent.futures
@@ -40,7 +40,7 @@ class OnClock(Installation):
         home = self.dir / self._testMethodName
         urls = [f"http://127.0.0.1:{proxy.port}" for proxy in proxies] + [n.url for n in self.nodes[len(proxies) :]]
         self.clock.watch(*(int(pathlib.Path(n.tool.dir, f"node{n.n}/pid").read_text()) for n in self.nodes))
-        self.p = self.clock.start(DefaultPinfold(home, urls, **options))
+        self.p = self.clock.start(DefaultPinfold(home, [] if "config" in options else urls, **options))
         self.addCleanup(self.p.kill)
         self.clock.until(lambda: sum("foreign_pins" in peer for peer in self.p.peers()) == 3, "all are known", 1)
         self.clients = concurrent.futures.ThreadPoolExecutor(32)
@@ -147,6 +147,23 @@ class EachCommand(OnClock):
 
 for required in REQUIRED:
     setattr(EachCommand, "test_" + required.replace("/", "_"), lambda self, name=required: self.check_command(name))
+
+
+class Gateway(OnClock):
+    environment = Installation.environment | {"KUBO_GATEWAY": "1"}
+
+    def test_a_gateway_that_hangs_is_reported(self):
+        proxy, config = Proxy(self.first.gateway_port), self.dir / "nodes.json"
+        nodes = [{"url": node.url} for node in self.nodes]
+        nodes[0]["gateway_url"] = f"http://127.0.0.1:{proxy.port}"
+        config.write_text(json.dumps({"kubo": nodes}))
+        self.start([], config=str(config), gateway_listen=f"127.0.0.1:{free_port()}")
+        self.clock.sleep(MINUTE, 2)
+        self.assertEqual(self.items(), {})
+        with proxy.cut():
+            self.clock.sleep(7 * MINUTE, 2)
+            self.assertEqual([s["id"] for s in self.items()["nodes_gateway_limited"]["affected"]], [self.first.id])
+        self.clock.until(lambda: not self.items(), "the item ends", 2)
 
 
 class SlowProxy(Proxy):

@@ -289,6 +289,7 @@ foreach name, t : {
 endforeach
 foreach name, t : {
   'hangs_import': ['EachCommand.test_dag_import', 'more'],
+  'hangs_gateway': ['Gateway', 'more'],
   'hangs_each_command': ['EachCommand', 'full'],
   'hangs_healthy_hour': ['Healthy', 'full'],
 }

@@ -73,6 +73,7 @@ static size_t watch(struct checker *c, int64_t now_us)
 			map_remove(&c->nodes, w);
 			continue;
 		}
+		w->schedule.has_gateway = c->checkup.policy.has_gateway;
 		check_schedule_see(&w->schedule, w->peer > 0, w->clones, now_us);
 		check_schedule_see_collection(&w->schedule, w->gc_failed_at, now_us);
 		n++;

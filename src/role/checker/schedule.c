@@ -6,7 +6,7 @@
 
 static void make_all_due(struct check_schedule *s, int64_t now_us)
 {
-	s->all_at = s->connections_at = now_us + SETTLE_US;
+	s->all_at = s->connections_at = s->gateway_at = now_us + SETTLE_US;
 	s->misses = 0;
 	s->repeats_until = 0;
 }
@@ -29,11 +29,16 @@ void check_schedule_see_collection(struct check_schedule *s, int64_t failed_at, 
 int64_t check_schedule_next(const struct check_schedule *s, bool alone, enum checkup_scope *scope)
 {
 	const enum checkup_scope all = s->all_at < s->repeats_until ? CHECKUP_REPEAT : CHECKUP_ALL;
+	int64_t at;
 
 	*scope = alone || s->all_at <= s->connections_at ? all : CHECKUP_CONNECTIONS;
 	if (!s->up)
 		return INT64_MAX;
-	return *scope == CHECKUP_CONNECTIONS ? s->connections_at : s->all_at;
+	at = *scope == CHECKUP_CONNECTIONS ? s->connections_at : s->all_at;
+	if (!s->has_gateway || at <= s->gateway_at)
+		return at;
+	*scope = CHECKUP_GATEWAY;
+	return s->gateway_at;
 }
 
 static int64_t paced(int64_t interval_us, size_t n_nodes)
@@ -49,6 +54,13 @@ void check_schedule_done(struct check_schedule *s, enum checkup_scope scope,
 						.max = 10 * US_PER_MIN,
 						.factor = 2 };
 
+	if (scope != CHECKUP_CONNECTIONS)
+		s->gateway_at = now_us + paced(CHECK_GATEWAY_US, n_nodes);
+	if (scope == CHECKUP_GATEWAY) {
+		if (outcome == CHECKUP_UNSETTLED) /* only the whole check stores a result */
+			s->all_at = now_us;
+		return;
+	}
 	if (scope != CHECKUP_CONNECTIONS && outcome == CHECKUP_UNREACHED) {
 		s->all_at = s->connections_at = now_us + backoff_delay(retries, s->misses++);
 		return;

@@ -6,15 +6,18 @@
 #define CHECK_DAILY_US (24 * US_PER_H)
 #define CHECK_UNSETTLED_US \
 	US_PER_MIN /* a restart that applies a remedy may fall between heartbeats */
-#define CHECK_CONNECT_US  (20 * US_PER_S)
-#define CHECK_PACED_NODES 10 /* with more, the last two grow in proportion, so the load does not */
+#define CHECK_CONNECT_US (20 * US_PER_S)
+#define CHECK_GATEWAY_US (5 * US_PER_MIN)
+#define CHECK_PACED_NODES \
+	10 /* with more, the last three grow in proportion, so the load does not */
 
-struct check_schedule { /* zeroed at first */
+struct check_schedule {   /* zeroed at first */
+	bool has_gateway; /* the caller sets it if visitors depend on the node's gateway */
 	bool up;
 	unsigned clones;
 	int64_t gc_failed_at; /* wall */
 	unsigned misses;      /* checks in a row that have not reached the node */
-	int64_t all_at, connections_at;
+	int64_t all_at, connections_at, gateway_at;
 	int64_t repeats_until; /* an earlier check of all is a CHECKUP_REPEAT */
 };
 
