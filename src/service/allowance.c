@@ -56,6 +56,12 @@ static bool read_quota(struct store *store, uint64_t default_quota, const struct
 	return read_predecessor(store, create, mem, &out->predecessor_bytes, err);
 }
 
+/* The root block of a direct pin is damaged, and the DAG is still on its first way.  A DAG keeps its size. */
+static bool had_only_root(const struct copy *copy)
+{
+	return copy_is_damaged(copy) && copy->size == 0 && copy_partial(copy).state > PARTIAL_NONE;
+}
+
 static struct allowance allowance_of_copies(const struct cid_view *view)
 {
 	bool was_complete = false, is_complete = false, was_large = false;
@@ -65,6 +71,8 @@ static struct allowance allowance_of_copies(const struct cid_view *view)
 		const struct copy_use use = copy_use(copy, copy_need(PIN_RECURSIVE, view->cid));
 		const uint64_t size = copy_measured_size(copy);
 
+		if (had_only_root(copy))
+			continue;
 		was_complete |= use.had_content;
 		is_complete |= use.is_charged;
 		/* A small size may be that of an earlier direct pin, unless the copy still has the DAG. */

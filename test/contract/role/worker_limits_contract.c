@@ -54,6 +54,22 @@ static void the_largest_allowance_of_a_recursive_request_counts(void **state UNU
 	assert_int_equal(roles_status(r, "bob", id, &found), STATUS_PINNED);
 }
 
+static void a_damaged_root_of_a_direct_pin_does_not_lift_the_quota(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+	struct ulid id;
+
+	set_quota(r, 1);
+	id = pin_large(r, 1, 30);
+	roles_pin(r, "eve", 1, &(struct pin_ask){ .direct = true });
+	roles_run(r, US_PER_MIN);
+	fake_kubo_damage(r->fake, 0, roles_text(r, 1), FAKE_MISSING);
+	roles_retry(r, "ada", id);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_in_range(stored_bytes(r, 1), 0, 12 * MB);
+	assert_int_equal(status(r, id), STATUS_FAILED);
+}
+
 static void the_predecessor_of_a_replacement_does_not_count(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with_room(1, 200);
@@ -190,6 +206,7 @@ int main(void)
 		cmocka_unit_test(a_fetch_stops_at_the_quota_until_that_is_raised),
 		cmocka_unit_test(the_quota_also_holds_where_kubo_reports_no_bytes),
 		cmocka_unit_test(the_largest_allowance_of_a_recursive_request_counts),
+		cmocka_unit_test(a_damaged_root_of_a_direct_pin_does_not_lift_the_quota),
 		cmocka_unit_test(the_predecessor_of_a_replacement_does_not_count),
 		cmocka_unit_test(a_repair_and_a_drain_ignore_the_quota),
 		cmocka_unit_test(content_that_fills_a_node_is_tried_only_where_it_may_fit),
