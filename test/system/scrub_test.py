@@ -120,7 +120,7 @@ class Repairs:
             until(lambda: all(node.rpc("block/get", arg=cid, offline="true").status == 200 for cid in cids),
                   "each copy is repaired")
             # An order joins a check that still runs, and that one has found damage.
-            until(lambda: p.cli("node", "verify", node.id, "--deep", "--wait", code=None).returncode == 0, "it is sound")
+            until(lambda: p.cli("node", "verify", node.id, "--deep", "--wait", code=None).returncode == 0, "it is OK")
 
         for _ in range(3):
             rot()

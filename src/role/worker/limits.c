@@ -226,7 +226,9 @@ enum fetch_limit limits_grant(struct node *node, const struct task *t,
 			      const struct delivery_news *news, uint64_t *granted)
 {
 	const struct node_room room = { .capacity = node->capacity_bytes, .used = most_used(node) };
-	const bool is_repair = task_is_damaged(t) && t->pin.is_there;
+	/* A direct pin holds only the root, so the rest of its DAG is new content. */
+	const bool is_held = t->pin.probed == KUBO_RECURSIVE || news->dag_bytes == 0;
+	const bool is_repair = task_is_damaged(t) && t->pin.is_there && is_held;
 	uint64_t bytes = room_grant(room, news->dag_bytes, news->next_bytes);
 	struct allowance allowance = { .bytes = ALLOWANCE_UNLIMITED };
 

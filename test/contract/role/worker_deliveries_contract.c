@@ -106,6 +106,24 @@ static void a_delivery_stops_at_the_room_and_none_starts_beyond_it(void **state 
 	assert_int_equal(tell(r, 1, (struct delivery_news){ .asks = true }), 0);
 }
 
+static void a_damaged_root_of_a_direct_pin_does_not_lift_the_room(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
+	struct ulid id;
+
+	provide(r, 1, 100);
+	roles_pin(r, "eve", 1, &(struct pin_ask){ .direct = true });
+	roles_run(r, US_PER_MIN);
+	fake_kubo_withdraw(r->fake, 0, roles_text(r, 1));
+	id = roles_pin(r, "ada", 1, NULL);
+	roles_run(r, US_PER_MIN);
+	fake_kubo_damage(r->fake, 0, roles_text(r, 1), FAKE_MISSING);
+	roles_retry(r, "ada", id);
+	roles_run(r, US_PER_MIN);
+	deliver(r, 1);
+	assert_in_range(stored_bytes(r, 1), MB, 45 * MB);
+}
+
 static void a_delivery_stops_near_the_room_while_a_measurement_hangs(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
@@ -229,6 +247,7 @@ int main(void)
 		cmocka_unit_test(a_quota_stops_the_delivery_of_a_dag_to_a_direct_pin),
 		cmocka_unit_test(many_pins_over_a_quota_take_about_a_tenth_of_the_node),
 		cmocka_unit_test(a_delivery_stops_at_the_room_and_none_starts_beyond_it),
+		cmocka_unit_test(a_damaged_root_of_a_direct_pin_does_not_lift_the_room),
 		cmocka_unit_test(a_delivery_stops_near_the_room_while_a_measurement_hangs),
 		cmocka_unit_test(no_quota_limits_the_return_of_lost_content),
 		cmocka_unit_test(nothing_is_granted_that_is_unwanted_or_already_there),
