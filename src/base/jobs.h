@@ -72,6 +72,7 @@ struct job_work;
 struct job_work *jobs_begin(struct jobs *jobs, struct job_run run, int64_t quiet_us);
 void job_work_end(struct job_work *work);
 
+/* Records that the work has moved on. */
 void job_work_progress(struct job_work *work);
 
 /* The work is done, and begins again at `at_us` (mono), or with its next progress. */
