@@ -577,14 +577,26 @@ static bool is_uncharged_stray(const struct step *s, const struct demand *d,
 	return !d->keeps_only && copy_is_excess(d->rf_max, false, count_good(s, d, spot));
 }
 
+/* No worker repairs a copy without an order, and its other blocks may be the only ones left. */
+static bool is_repairable_stray(const struct demand *d, const struct spot *spot)
+{
+	if (d->keeps_only || !is_up(spot))
+		return false;
+	return spot->peer->wish == PLACE_ACTIVE && copy_is_damaged(spot->copy);
+}
+
 /* A stray that a request may need for long gets a record, so that it is measured and charged (R14). */
 static bool is_needed_stray(const struct step *s, const struct spot *spot)
 {
 	if (!is_stray(spot) || s->view->restored)
 		return false;
-	for (const struct demand *d = s->demands; d < s->demands + s->n_demands; d++)
-		if (!d->has_minimum && (can_revive(s, spot) || is_uncharged_stray(s, d, spot)))
+	for (const struct demand *d = s->demands; d < s->demands + s->n_demands; d++) {
+		if (d->has_minimum)
+			continue;
+		if (can_revive(s, spot) || is_uncharged_stray(s, d, spot) ||
+		    is_repairable_stray(d, spot))
 			return true;
+	}
 	return false;
 }
 
