@@ -14,7 +14,8 @@ struct upload_body {
 	struct car_reader car;
 	struct buf filename;    /* of the current part */
 	const char *text_field; /* the name of the first one; NULL: there was none */
-	uint64_t n_parts, file_bytes;
+	uint64_t n_parts, file_bytes, entry_bytes;
+	bool ignores;           /* the current part */
 	struct buf held_head;   /* of a nameless file, until it has content */
 	bool holding, has_sent; /* the current part's head is held; a part was sent on */
 	struct buf out;
@@ -76,30 +77,43 @@ static void write_head(const struct upload_body *b, const struct multipart_part 
 	buf_add_str(out, "\r\n");
 }
 
+/* What `path` adds to the directories, which hold those of the `previous` path already. */
+static uint64_t new_entry_bytes(struct slice previous, struct slice path)
+{
+	size_t shared = 0;
+
+	for (size_t i = 0; i < previous.len && i < path.len && previous.ptr[i] == path.ptr[i]; i++)
+		if (path.ptr[i] == '/')
+			shared = i + 1;
+	if (shared > 0)
+		path = SLICE_OF(path.ptr + shared, path.len - shared);
+	return path.len + UPLOAD_ENTRY_BYTES * (slice_count(path, '/') + 1);
+}
+
 /* A text field is content only if it is the whole form, as in `curl -F 'file=<notes.txt'`. */
 static bool begin_part(void *ctx, const struct multipart_part *part, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct upload_body *b = ctx;
 	enum upload_names names = part->filename_decoded ? UPLOAD_NAMES_LITERAL : b->options.names;
+	struct slice path;
 
+	b->ignores = b->options.is_from_page && is_text_field(part);
+	if (b->ignores)
+		return true;
 	if (!b->text_field && is_text_field(part))
 		b->text_field = arena_printf(b->mem, "%s", excerpt(part->field).text);
-	if (b->text_field && b->options.is_from_page)
-		return err_set(err, ERR_INVALID,
-			       "the form field \"%s\" is not a file; send only files",
-			       b->text_field);
 	if (++b->n_parts > 1 && b->text_field)
 		return err_set(err, ERR_INVALID,
 			       "the form field \"%s\" is not a file; pass options in the query "
 			       "string, and give each file a filename",
 			       b->text_field);
+	path = names == UPLOAD_NAMES_LITERAL
+		       ? part->filename
+		       : multipart_unescape(part->filename, names == UPLOAD_NAMES_ESCAPED, mem);
+	b->entry_bytes += new_entry_bytes(buf_slice(&b->filename), path);
 	b->filename.len = 0;
-	buf_add_slice(&b->filename,
-		      names == UPLOAD_NAMES_LITERAL
-			      ? part->filename
-			      : multipart_unescape(part->filename, names == UPLOAD_NAMES_ESCAPED,
-						   mem));
+	buf_add_slice(&b->filename, path);
 	car_reader_free(&b->car);
 	b->car = (struct car_reader){ b, on_root, on_block };
 	b->holding = b->is_form && is_nameless_file(part);
@@ -120,6 +134,8 @@ static bool take_data(void *ctx, struct slice bytes, struct err *err)
 {
 	struct upload_body *b = ctx;
 
+	if (b->ignores)
+		return true;
 	if (b->holding)
 		send_held_head(b);
 	b->file_bytes += bytes.len;
@@ -131,6 +147,8 @@ static bool end_part(void *ctx, struct err *err)
 {
 	struct upload_body *b = ctx;
 
+	if (b->ignores)
+		return true;
 	if (b->holding) /* a browser sends this for a file input that was left empty */
 		return true;
 	buf_add_str(&b->out, "\r\n");
@@ -193,7 +211,9 @@ const char *upload_body_type(const struct upload_body *body)
 
 uint64_t upload_body_file_bytes(const struct upload_body *body)
 {
-	return body->file_bytes;
+	if (body->entry_bytes <= UPLOAD_ENTRIES_FREE)
+		return body->file_bytes;
+	return body->file_bytes + body->entry_bytes - UPLOAD_ENTRIES_FREE;
 }
 
 void upload_body_free(struct upload_body *body)

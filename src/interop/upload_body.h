@@ -12,6 +12,9 @@
 #include "interop/car_reader.h"
 #include "interop/multipart.h"
 
+#define UPLOAD_ENTRY_BYTES  64 /* what a directory stores for an entry, besides its name */
+#define UPLOAD_ENTRIES_FREE ((uint64_t)256 << 10)
+
 enum upload_names {
 	UPLOAD_NAMES_PERCENT, /* %XX is decoded, and '+' is literal */
 	UPLOAD_NAMES_LITERAL,
@@ -22,7 +25,7 @@ struct upload_body_options {
 	struct slice content_type; /* a multipart form, or else one CAR */
 	enum upload_names names;
 	bool car;          /* each file is a CAR */
-	bool is_from_page; /* neither a text field nor an empty file input is content */
+	bool is_from_page; /* text fields and empty file inputs are ignored */
 
 	void *ctx;
 	/* For each root of a CAR, with the name of its file, and for each of its blocks. */
@@ -41,7 +44,7 @@ DEFINE_CLEANUP(struct upload_body, upload_body_free)
 /* The Content-Type of the form that is written. */
 const char *upload_body_type(const struct upload_body *body);
 
-/* The bytes of files that were read so far. */
+/* The bytes of the files that were read so far, and those of their directory entries beyond UPLOAD_ENTRIES_FREE. */
 uint64_t upload_body_file_bytes(const struct upload_body *body);
 
 /* Reads the next bytes.  *out is what to send on, and is valid until the next call.  ERR_INVALID

@@ -222,6 +222,7 @@ foreach name, t : {
   'console_files_on_cluster': ['console_files_test.py', ['OnCluster', '-k', 'removed', '-k', 'sign_in']],
   'developers': ['developers_test.py', []],
   'developers_browser': ['developers_browser_test.py', []],
+  'upload_widgets': ['upload_widgets_test.py', []],
   'console_operator': ['console_operator_test.py', []],
   'console_unfinished': ['console_unfinished_test.py', []],
   'console_scale': ['console_scale_test.py', []],

@@ -64,8 +64,22 @@ class Links(Application):
         link = self.link()
         text = b'--b\r\nContent-Disposition: form-data; name="file"\r\n\r\nundefined\r\n--b--\r\n'
         self.assertIn("no file", post(self.p, link, **{"": b""}).json["detail"])
-        self.assertIn("only files", self.p.ask("POST", link, key="", raw=text, headers=FORM).json["detail"])
+        self.assertIn("no file", self.p.ask("POST", link, key="", raw=text, headers=FORM).json["detail"])
         self.assertEqual(post(self.p, link, empty=b"").status, 201)
+
+    def test_text_fields_are_ignored_and_set_nothing(self):
+        field = b'--b\r\nContent-Disposition: form-data; name="name"\r\n\r\nchosen by the browser\r\n'
+        raw = field + form([("a", FILE, b"1")]).replace(b"--b--", field + b"--b--")
+        reply = self.p.ask("POST", self.link(max_size=1), key="", raw=raw, headers=FORM)
+        self.assertEqual(self.served(reply.json["url"]), b"1")
+        self.assertEqual([pin.get("name", "") for pin in self.own_pins()], [""])
+
+    def test_names_and_directories_have_a_small_allowance(self):
+        link = self.link(max_size=1000)
+        for names in ([f"{n:0200}" for n in range(2000)], [f"{n}/" + "d/" * 20 + "f" for n in range(400)]):
+            raw = form((name, FILE, b"") for name in names).replace(b"%2F", b"/")
+            self.assertEqual(self.p.ask("POST", link, key="", raw=raw, headers=FORM).status, 413)
+        self.assertEqual(post(self.p, link, **{f"photo {n}.jpg": b"1" for n in range(1000)}).status, 201)
 
     def test_failed_uploads_are_bounded(self):
         link = self.link(max_size=8 * MIB)

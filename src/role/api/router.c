@@ -241,7 +241,7 @@ static void preflight(struct call *c, unsigned allowed)
 	reply_header(c, "Access-Control-Allow-Methods", methods);
 	reply_header(c, "Access-Control-Allow-Headers",
 		     "Authorization, Content-Type, Idempotency-Key, If-Match, Pinfold-Owner, "
-		     "Last-Event-ID, traceparent, tracestate");
+		     "Last-Event-ID, traceparent, tracestate, Cache-Control, X-Requested-With");
 	reply_header(c, "Access-Control-Max-Age", "86400");
 }
 
