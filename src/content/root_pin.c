@@ -101,7 +101,7 @@ struct pinning {
 	const char *listed_name; /* of the root's pin on the node; NULL: none was found */
 	json_int_t blocks;       /* that pin/add has read */
 	int64_t grown_at;        /* mono */
-	bool pinned;
+	bool pinned, has_added;
 	uint64_t max_bytes;
 	bool is_too_large;
 };
@@ -156,6 +156,7 @@ static bool add_pin(struct pinning *p, const char *name, int64_t stall_us, struc
 	struct kubo_objects objects = { take_progress, p };
 	bool ok = node_call_open(p->node, &request, &call, err);
 
+	p->has_added = true;
 	p->blocks = 0;
 	p->grown_at = clock_mono_us(p->clock);
 	while (ok && !step.done && clock_mono_us(p->clock) - p->grown_at < stall_us) {
@@ -191,35 +192,31 @@ static bool try_to_pin(struct pinning *p, int64_t stall_us, struct err *err)
 
 /* A stall may also be a slow disk, or a collection that holds Kubo's pin lock. */
 bool root_pin_within(struct node_link *node, struct slice cid, uint64_t max_bytes,
-		     struct clock *clock, struct arena *mem, const char **missing, struct err *err)
+		     struct clock *clock, struct arena *mem, struct root_pinned *out,
+		     struct err *err)
 {
 	struct pinning p = {
 		.node = node, .cid = cid, .clock = clock, .mem = mem, .max_bytes = max_bytes
 	};
 	struct root_stat stat = { 0 };
 
-	*missing = NULL;
+	*out = (struct root_pinned){ 0 };
 	for (int64_t stall_us = FIRST_STALL_US; stall_us < ROOT_PIN_IDLE_US; stall_us *= 8) {
 		if (!try_to_pin(&p, stall_us, err))
 			return false;
+		out->is_new = p.pinned && p.has_added;
 		if (p.pinned &&
 		    (p.blocks > 0 || max_bytes == UINT64_MAX)) /* an earlier pin is not walked */
 			return true;
 		if (!p.is_too_large && !root_check(node, cid, mem, &stat, err))
 			return false;
-		*missing = p.is_too_large || stat.bytes > max_bytes
-				   ? "it links to blocks that were not sent"
-				   : stat.missing;
-		if (p.pinned || *missing)
+		out->missing = p.is_too_large || stat.bytes > max_bytes
+				       ? "it links to blocks that were not sent"
+				       : stat.missing;
+		if (p.pinned || out->missing)
 			return true;
 	}
 	return err_set(err, ERR_UNAVAILABLE, "Kubo has the uploaded content but does not pin it");
-}
-
-bool root_pin(struct node_link *node, struct slice cid, struct clock *clock, struct arena *mem,
-	      const char **missing, struct err *err)
-{
-	return root_pin_within(node, cid, UINT64_MAX, clock, mem, missing, err);
 }
 
 bool root_pin_direct(struct node_link *node, struct slice cid, struct arena *mem, struct err *err)

@@ -23,14 +23,15 @@ bool root_list_blocks(struct node_link *node, const struct cid *root, block_link
 bool root_has_block(struct node_link *node, const struct cid *cid, bool *has,
 		    struct err *err) MUST_CHECK;
 
-/* Pins the DAG on a node that is held, under the name that the worker would give it.  It reads the
- * DAG once unless that stalls.  If *missing is set, as by root_check(), nothing was pinned. */
-bool root_pin(struct node_link *node, struct slice cid, struct clock *clock, struct arena *mem,
-	      const char **missing, struct err *err) MUST_CHECK;
+struct root_pinned {
+	const char *missing; /* as in struct root_stat; NULL: the DAG is pinned */
+	bool is_new;         /* this call has made a pin */
+};
 
-/* The same for a DAG that was not checked.  Kubo would fetch what it lacks, so one above `max_bytes` counts as incomplete. */
+/* Pins the DAG on a node that is held, under the name that the worker would give it.  It reads the DAG once unless
+ * that stalls.  Kubo would fetch what it lacks, so a DAG above `max_bytes` counts as incomplete. */
 bool root_pin_within(struct node_link *node, struct slice cid, uint64_t max_bytes,
-		     struct clock *clock, struct arena *mem, const char **missing,
+		     struct clock *clock, struct arena *mem, struct root_pinned *out,
 		     struct err *err) MUST_CHECK;
 
 /* The same for a root block alone, which the node has.  Any pin that it has there stays as it is. */

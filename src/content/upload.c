@@ -1,6 +1,7 @@
 #include "content/upload.h"
 
 #include <assert.h>
+#include <inttypes.h>
 
 #include "base/alloc.h"
 #include "base/log.h"
@@ -68,6 +69,7 @@ bool upload_refuse(struct upload *u, enum upload_state state, const char *why)
 {
 	u->status.state = state;
 	u->status.result.why = why;
+	upload_claim_close(&u->claim);
 	if (state == UPLOAD_UNAVAILABLE || state == UPLOAD_NODE_REFUSED)
 		u->status.nodes_have_failed |= u->node_failed && !u->is_blamed_by_words;
 	return true;
@@ -112,15 +114,61 @@ void upload_check_denied(struct upload *u, const struct cid *cid, struct slice n
 				   name.len > 0 ? ", " : "", text));
 }
 
+static const char *quota_refusal(const struct upload *u, struct claim_room room)
+{
+	const char *remedy = u->request.options.is_version
+				     ? "; earlier versions count too, so a lower `keep` may help"
+				     : "";
+
+	if (room.of_others > 0)
+		remedy = arena_printf(u->mem,
+				      "; other running uploads have reserved %" PRIu64 " bytes",
+				      room.of_others);
+	return arena_printf(u->mem,
+			    "the upload is larger than the %" PRIu64 " bytes left in the quota%s",
+			    room.bytes, remedy);
+}
+
+/* An upload that waits for a slot has no claim yet. */
+static bool find_room(struct upload *u, uint64_t bytes, bool is_final, struct claim_room *out,
+		      struct err *err)
+{
+	*out = (struct claim_room){ .fits = bytes <= u->prospect.bytes_left,
+				    .bytes = u->prospect.bytes_left };
+	return !upload_claim_is_open(&u->claim) ||
+	       upload_claim_raise(&u->claim, bytes, is_final, out, err);
+}
+
+static bool require_room(struct upload *u, uint64_t bytes, bool is_final)
+{
+	struct claim_room room;
+	struct err err;
+
+	if (!find_room(u, bytes, is_final, &room, &err)) {
+		log_err(LOG_WARN, &err, "cannot read the quota of an upload");
+		upload_refuse(u, UPLOAD_UNAVAILABLE,
+			      "the store cannot tell whether the quota has room");
+	} else if (!room.fits) {
+		upload_refuse_for_quota(u, quota_refusal(u, room));
+	}
+	return upload_is_running(u);
+}
+
 bool upload_fits_quota(struct upload *u, uint64_t bytes)
 {
-	if (bytes > u->prospect.bytes_left)
-		upload_refuse_for_quota(
-			u,
-			arena_printf(u->mem,
-				     "the upload is larger than the %llu bytes left in the quota",
-				     (unsigned long long)u->prospect.bytes_left));
-	return upload_is_running(u);
+	return require_room(u, bytes, false);
+}
+
+bool upload_settles_quota(struct upload *u)
+{
+	return require_room(u, 0, true);
+}
+
+bool upload_holds_quota(struct upload *u, uint64_t bytes)
+{
+	struct claim_room room;
+
+	return find_room(u, bytes, true, &room, &(struct err){ 0 }) && room.fits;
 }
 
 bool upload_files_fit(struct upload *u, uint64_t bytes)
@@ -221,6 +269,7 @@ static void log_dropout(const struct target *t)
 
 void upload_close(struct upload *u)
 {
+	upload_claim_close(&u->claim);
 	node_call_free(TAKE(u->call));
 	for (size_t i = 0; i < u->targets.n; i++) {
 		note_leftover(u, &u->targets.at[i]);
@@ -423,12 +472,31 @@ static const struct build_options *choose_builder(struct upload *u)
 	return NULL;
 }
 
+static bool claim_quota(struct upload *u, struct err *err)
+{
+	const struct upload_request *r = &u->request;
+
+	if (upload_stores_nothing(u) || u->prospect.bytes_left == UINT64_MAX)
+		return true;
+	u->claim = (struct upload_claim){ .pins = r->pins,
+					  .call = &r->call,
+					  .replaced = r->options.replaced };
+	if (!upload_claim_open(&u->claim, r->options.ask.key, err))
+		return false;
+	upload_fits_quota(u, r->announced_bytes);
+	return true;
+}
+
 bool upload_start(struct upload *u, struct err *err)
 {
 	const struct upload_options *o = &u->request.options;
 	const struct build_options *build = NULL;
 
 	assert(upload_is_running(u) && u->targets.n == 0);
+	if (!claim_quota(u, err))
+		return false;
+	if (!upload_is_running(u))
+		return true;
 	if (!borrow_targets(u, err))
 		return false;
 	if (upload_is_running(u) && o->kind == UPLOAD_FILES && !o->car)

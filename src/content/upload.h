@@ -16,8 +16,9 @@
  * the CIDs are computed then, and the upload is refused unless each root is pinned already.  An upload
  * whose idempotency key has a result stores nothing either.
  *
- * If step 5 fails, the inventory check finds the pin.  Removing it here would be unsafe, because
- * another request for the same CID may already rely on it.
+ * An upload never unpins, because another request for the same CID may already rely on the pin.  If step 5 is
+ * refused, it stores a request that has ended, and the planner decides.  After a fault, the inventory check
+ * finds the pin.
  *
  * An upload belongs to one thread at a time.  Faults are a struct err, and refusals are a state.
  */

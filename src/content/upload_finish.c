@@ -16,6 +16,7 @@ struct root_step { /* in the upload's arena, because a step may outlast its call
 	struct slice cid;
 	uint64_t max_bytes;
 	struct root_stat stats[TARGETS_MAX];
+	_Atomic bool made_pin[TARGETS_MAX];
 };
 
 /* A new version has no blocks but those of the old one and those that were sent.  UINT64_MAX: no bound is known. */
@@ -60,14 +61,15 @@ static enum step_result check_on(struct target *t, void *ctx)
 static enum step_result pin_on(struct target *t, void *ctx)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const struct root_step *s = ctx;
-	const char *missing;
+	struct root_step *s = ctx;
+	struct root_pinned pinned;
 
 	if (!root_pin_within(t->loan.link, s->cid, s->max_bytes,
-			     pins_options_of(s->upload->request.pins)->clock, mem, &missing,
+			     pins_options_of(s->upload->request.pins)->clock, mem, &pinned,
 			     &t->why))
 		return STEP_FAILED;
-	return result_of(t, missing);
+	s->made_pin[t->index] = pinned.is_new;
+	return result_of(t, pinned.missing);
 }
 
 static bool refuse_delta(struct upload *u, const char *why)
@@ -131,7 +133,7 @@ static bool is_bounded(struct upload *u)
 		if (!kubo_reports_pin_bytes(
 			    (const char *)arena_copy(u->mem, t->loan.peer->agent).ptr))
 			return false;
-	return dag_bytes_max(u) < u->prospect.bytes_left;
+	return dag_bytes_max(u) < UINT64_MAX && upload_holds_quota(u, dag_bytes_max(u));
 }
 
 /* For blocks whose links the client has written. */
@@ -162,9 +164,9 @@ static bool check_dag(struct upload *u, struct root *root, struct err *err)
 	return !upload_fits_quota(u, stat->bytes) || screen_whole_dag(u, root, err);
 }
 
-static bool pin_on_targets(struct upload *u, const struct root *root, struct err *err)
+static bool pin_on_targets(struct upload *u, struct root_step *step, struct err *err)
 {
-	const enum step_result result = targets_run(&u->targets, pin_on, step_for(u, root), err);
+	const enum step_result result = targets_run(&u->targets, pin_on, step, err);
 
 	if (result == STEP_LACKING)
 		return u->request.options.delta ? refuse_delta(u, err->text)
@@ -322,15 +324,49 @@ static bool find_replayed_pin(struct upload *u, struct err *err)
 			     "ended since; use a new key");
 }
 
+/* A pin that was there before may be all that is left of a lost request, and so is not ours to give up. */
+static void discard_root(struct upload *u, const struct root *root, const struct root_step *step)
+{
+	struct slice_list nodes = { .at = arena_new_array(u->mem, struct slice, TARGETS_MAX) };
+	struct err err;
+
+	if (u->status.result.outcome ==
+	    PINS_KEY_IN_USE) /* another attempt is storing its request */
+		return;
+	for (size_t i = 0; i < u->targets.n; i++)
+		if (step->made_pin[i])
+			add_peer(&nodes, u->targets.at[i].loan.peer_id);
+	if (nodes.n > 0 && !pins_discard_upload(u->request.pins, u->request.call.owner,
+						cid_slice(&root->cid), nodes, u->mem, &err))
+		log_err(LOG_WARN, &err, "cannot record a refused upload, so lost+found keeps it");
+}
+
+/* The size of a CAR's root is not known, so the first one takes the whole claim. */
+static void spend_claim(struct upload *u, const struct root *root)
+{
+	const bool knows_size = !u->request.options.car && u->request.options.kind == UPLOAD_FILES;
+
+	if (upload_claim_is_open(&u->claim) && !root->is_held && !u->status.result.replayed)
+		upload_claim_spend(&u->claim, u->status.result.request_id,
+				   knows_size ? root->entry.size : UINT64_MAX);
+}
+
+/* After a fault the request may have been stored, so only a refusal discards the root. */
 static bool keep_root(struct upload *u, struct root *root, struct err *err)
 {
 	const bool needs_pin = !root->incomplete && !root->is_replay && !upload_stores_nothing(u);
+	struct root_step *step = step_for(u, root);
 
-	if (needs_pin && (!drop_surplus_targets(u, err) || !pin_on_targets(u, root, err)))
+	if (needs_pin && (!drop_surplus_targets(u, err) || !pin_on_targets(u, step, err)))
 		return false;
 	if (upload_is_running(u) && !request_pin(u, root, false, err))
 		return false;
-	return !upload_is_running(u) || !u->status.result.replayed || find_replayed_pin(u, err);
+	if (!upload_is_running(u)) {
+		discard_root(u, root, step);
+		return true;
+	}
+	spend_claim(u, root);
+	return !u->status.result.replayed || find_replayed_pin(u, err);
 }
 
 /* A client must not take this for a failure without effect, which it would repeat. */
@@ -353,7 +389,7 @@ bool upload_finish(struct upload *u, struct err *err)
 	for (size_t i = 0; i < u->n_roots && upload_is_running(u) && !o->only_hash; i++)
 		if (!admit_root(u, &u->roots[i], err))
 			return false;
-	if (!upload_is_running(u))
+	if (!upload_is_running(u) || !upload_settles_quota(u))
 		return true;
 	roots = arena_new_array(u->mem, struct upload_root, u->n_roots);
 	for (size_t i = 0; i < u->n_roots; i++) {
@@ -366,6 +402,7 @@ bool upload_finish(struct upload *u, struct err *err)
 						 .is_replay = u->status.result.replayed,
 						 .imported = imported };
 	}
+	upload_claim_close(&u->claim);
 	u->status.state = UPLOAD_DONE;
 	u->status.roots = roots;
 	u->status.n_roots = u->n_roots;

@@ -10,6 +10,7 @@
 #include "interop/car_form.h"
 #include "interop/form_dag.h"
 #include "service/pins/gate.h"
+#include "service/pins/pin_upload.h"
 
 #define SAMPLES_MAX 32
 
@@ -29,8 +30,9 @@ struct upload {
 	struct arena *mem;
 	struct upload_status status;
 	struct pins_prospect prospect;
-	const char *over_quota; /* why only a repetition is accepted; NULL: there is room */
-	bool is_replay;         /* its idempotency key had a result before the body */
+	struct upload_claim claim; /* open while it has nodes and its owner has a storage quota */
+	const char *over_quota;    /* why only a repetition is accepted; NULL: there is room */
+	bool is_replay;            /* its idempotency key had a result before the body */
 
 	struct targets targets;
 	struct upload_body *body; /* NULL: it is passed on verbatim */
@@ -85,6 +87,12 @@ bool upload_refuse_as_collected(struct upload *u);
 bool upload_fits(struct upload *u, uint64_t bytes);
 bool upload_files_fit(struct upload *u, uint64_t bytes);
 bool upload_fits_quota(struct upload *u, uint64_t bytes);
+
+/* Whether the quota has room for so many bytes, which the upload then holds until it is pinned. */
+bool upload_holds_quota(struct upload *u, uint64_t bytes);
+
+/* Like upload_fits_quota(), for the bytes that it has claimed so far.  No other upload can take them afterwards. */
+bool upload_settles_quota(struct upload *u);
 
 /* Refuses the upload if that part of it is on the deny list.  It may set u->fault. */
 void upload_check_denied(struct upload *u, const struct cid *cid, struct slice name);

@@ -82,16 +82,17 @@ service = declare_dependency(
     'peers.c',
     'pins/gate.c',
     'pins/gateway_default.c',
+    'pins/pending_bytes.c',
     'pins/pin_ask.c',
     'pins/pin_fold.c',
     'pins/pin_guard.c',
     'pins/pin_kept.c',
     'pins/pin_list.c',
     'pins/pin_restore.c',
+    'pins/pin_upload.c',
     'pins/pin_verb.c',
     'pins/pins.c',
     'pins/predecessor.c',
-    'pins/restored_sizes.c',
     'recovery.c',
     'removal.c',
     'removals.c',
@@ -112,7 +113,8 @@ foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'fo
 endforeach
 
 foreach t : ['follows/follow', 'follows/ipns_key', 'follows/publish', 'follows/site',
-  'follows/visit', 'pins/gate', 'pins/pin_ask', 'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
+  'follows/visit', 'pins/gate', 'pins/pending_bytes', 'pins/pin_ask',
+  'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
   'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]),

@@ -24,7 +24,7 @@ bool old_worker_pin(const struct intake *in, struct err *err)
 {
 	const struct delivery *d = in->delivery;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const char *missing = NULL;
+	struct root_pinned pinned = { 0 };
 	char text[CID_TEXT_MAX];
 	const struct slice root = SLICE_OF(text, cid_text(&d->cid, 0, text));
 	bool waits;
@@ -35,7 +35,7 @@ bool old_worker_pin(const struct intake *in, struct err *err)
 		return true;
 	if (in->mode == PIN_DIRECT ? !root_pin_direct(in->import.link, root, mem, err)
 				   : !root_pin_within(in->import.link, root, in->allowance,
-						      d->options->docs.clock, mem, &missing, err))
+						      d->options->docs.clock, mem, &pinned, err))
 		return false;
-	return !missing || err_set(err, ERR_UNAVAILABLE, "%s", missing);
+	return !pinned.missing || err_set(err, ERR_UNAVAILABLE, "%s", pinned.missing);
 }

@@ -129,7 +129,8 @@ static bool changes_own_pin(const struct kubo_op *op)
 /* While an upload is pinning the root, the task may not change that pin.  It is woken afterwards. */
 static bool start(struct node *node, struct task *t, struct kubo_op op, struct err *err)
 {
-	void *lock = changes_own_pin(&op) ? pin_lock_take(node, &t->cid) : NULL;
+	void *lock =
+		changes_own_pin(&op) ? pin_lock_take(node, &t->cid, op.kind == KUBO_PIN_RM) : NULL;
 	const struct task_event later = EVENT(RETRY_AT, .at_us = node_mono_us(node) + US_PER_S);
 	const struct cid_string own = cid_string(&t->cid);
 

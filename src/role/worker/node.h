@@ -222,7 +222,7 @@ void known_size_take(struct node *node, const struct cid *cid, uint64_t *bytes, 
 /* uploaded.c: whether an upload is pinning this CID, or has just done so. */
 bool uploaded_has(struct node *node, const struct cid *cid);
 /* Keeps uploads from pinning this CID.  NULL if one does so, or has done so since the task last heard of it. */
-void *pin_lock_take(struct node *node, const struct cid *cid);
+void *pin_lock_take(struct node *node, const struct cid *cid, bool removes);
 void pin_lock_release(struct node *node, void *lock); /* NULL is fine */
 /* The upload that has this loan is over. */
 void uploaded_end(const struct worker_loan *loan);

@@ -86,7 +86,13 @@ void worker_release_root(const struct worker_loan *loan, const struct cid *cid)
 	worker_knock(loan->node->worker);
 }
 
-void *pin_lock_take(struct node *node, const struct cid *cid)
+/* A running upload that has found the pin relies on it until its request is stored. */
+static bool blocks(const struct uploaded *u, bool removes)
+{
+	return u->wants_lock || u->has_news || (removes && u->loan);
+}
+
+void *pin_lock_take(struct node *node, const struct cid *cid, bool removes)
 {
 	LOCKED(&node->worker->lock);
 
@@ -94,7 +100,7 @@ void *pin_lock_take(struct node *node, const struct cid *cid)
 	if (map_get(&node->pin_locks, cid_slice(cid)))
 		return NULL;
 	for (const struct uploaded *u = LIST_FIRST(&node->uploaded); u; u = LIST_NEXT(u, link))
-		if ((u->wants_lock || u->has_news) && cid_eq(&u->cid, cid))
+		if (blocks(u, removes) && cid_eq(&u->cid, cid))
 			return NULL;
 	return map_ensure(&node->pin_locks, cid_slice(cid), 1);
 }

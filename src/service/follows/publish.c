@@ -261,6 +261,17 @@ static void apply_settings(const struct publishing *p, struct follow *f)
 		f->pin = p->settings;
 }
 
+/* The versions that a lower `keep` removes leave as well. */
+static void credit_lower_keep(struct publishing *p, const struct follow *next)
+{
+	for (size_t i = 0; p->f && i < next->n_versions; i++) {
+		if (!follow_is_surplus(next, i) || follow_is_surplus(p->f, i))
+			continue;
+		p->leaving.pins++;
+		p->leaving.bytes += next->versions[i].size;
+	}
+}
+
 bool publish_begin(struct publishing *p, struct pins_result *result, struct err *err)
 {
 	const struct site_key *key;
@@ -287,6 +298,7 @@ bool publish_begin(struct publishing *p, struct pins_result *result, struct err 
 	apply_settings(p, next);
 	next->site.last_number++;
 	p->ask = follow_wanted_ask(next, &p->leaving, p->mem);
+	credit_lower_keep(p, next);
 	p->ask.cid = p->ask.key = SLICE_LIT("");
 	p->ask.is_upload = false;
 	return p->f || check_new_site(p, key, result, err);
@@ -489,7 +501,8 @@ static bool pin_wanted(struct publishing *p, struct pins_call call, const struct
 		return take_verdict(p, SITE_OVERTAKEN, result);
 	if (p->f->wanted.len == 0) /* a visit has made the pin */
 		return true;
-	ask = follow_wanted_ask(p->f, &call.leaving, p->mem);
+	ask = follow_wanted_ask(p->f, &(struct owner_credit){ 0 }, p->mem);
+	call.leaving = p->leaving;
 	ask.allocations = given->allocations;
 	ask.predecessor_nodes = given->predecessor_nodes;
 	ask.read_first = given->read_first;
@@ -505,17 +518,6 @@ static bool pin_wanted(struct publishing *p, struct pins_call call, const struct
 		return remove_pin(p, call, result->request_id, result, err) &&
 		       take_verdict(p, SITE_OVERTAKEN, result);
 	return true;
-}
-
-/* An upload is pinned on its nodes by now, and only a request that ends takes it off them (rule R17). */
-static bool discard_upload(const struct publishing *p, const struct pins_call *call,
-			   const struct pin_ask *ask, struct err *err)
-{
-	struct pins_result result;
-
-	if (!pins_create(p->pins, call, ask, 1, p->mem, &result, &(uint64_t){ 0 }, err))
-		return false;
-	return !is_done(&result) || remove_pin(p, *call, result.request_id, &result, err);
 }
 
 /* A site that is published again without a change must not expire sooner than one that has changed. */
@@ -565,8 +567,7 @@ bool publish_version(struct publishing *p, const struct pins_call *call, const s
 	if (p->f && !change_site(p, &d, result, err))
 		return false;
 	if (!p->f || !is_done(result))
-		return !ask->is_upload || d.verdict == SITE_BUSY ||
-		       discard_upload(p, call, ask, err);
+		return true;
 	if (d.verdict == SITE_CHANGED ? !pin_wanted(p, *call, ask, result, err)
 				      : !publish_unchanged(p, call, result, err))
 		return false;

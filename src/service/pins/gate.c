@@ -189,7 +189,23 @@ static bool find_way_back(struct gate *gate, const struct gate_request *request,
 	return true;
 }
 
-/* Each call makes the budget more exact.  The second one reads the owner's restored pins. */
+/* What goes once the request is pinned, and so does not count against the quota.  An unfinished pin may keep
+ * a chain of versions.  Only one of them is credited, or repeated replacements would have no bound. */
+static bool read_credit(const struct gate *gate, const struct owner_pin *replaced,
+			struct owner_credit *out, struct err *err)
+{
+	const struct owner_pin *kept;
+
+	*out = gate->call->leaving;
+	if (!replaced || owners_bounds(gate->owners, gate->owner).max_bytes == 0)
+		return true;
+	if (!store_find_kept(gate->store, replaced, gate->mem, &kept, err))
+		return false;
+	out->bytes += kept && kept->size > replaced->size ? kept->size : replaced->size;
+	return true;
+}
+
+/* Each call makes the budget more exact.  The second one reads the owner's unmeasured pins. */
 static bool read_budget(struct gate *gate, struct err *err)
 {
 	struct byte_budget *budget = &gate->budget;
@@ -198,11 +214,11 @@ static bool read_budget(struct gate *gate, struct err *err)
 	assert(budget->state != BUDGET_EXACT);
 	budget->state = budget->state == BUDGET_UNREAD ? BUDGET_ESTIMATED : BUDGET_EXACT;
 	if (budget->state == BUDGET_EXACT &&
-	    !restored_sizes_refresh(gate->restored_sizes, gate->store, gate->call->owner, err))
+	    !pending_bytes_refresh(gate->pending_bytes, gate->store, gate->call->owner, err))
 		return false;
-	if (!gate_bytes_left(gate, &budget->left, err))
+	if (!gate_bytes_left(gate, NULL, &budget->left, err))
 		return false;
-	unmeasured = restored_sizes_sum(gate->restored_sizes, gate->call->owner);
+	unmeasured = pending_bytes_sum(gate->pending_bytes, gate->call->owner);
 	budget->left -= unmeasured < budget->left ? unmeasured : budget->left;
 	return true;
 }
@@ -239,8 +255,8 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 	size_t wanted = request->operation == GATE_CREATE;
 	size_t taken = held && held->pins > 0 ? wanted : 0;
 	const uint64_t max_leftover = gate->options->max_leftover;
-	const struct owner_row *quotas =
-		owners_with_credit(gate->owners, gate->owner, gate->call->leaving, gate->mem);
+	const struct owner_row *quotas;
+	struct owner_credit credit;
 	enum owners_room room;
 	uint64_t leftover = 0;
 	bool goes_back = false;
@@ -253,6 +269,9 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 			      "this owner's failed fetches and uploads have left more than "
 			      "owner.max_leftover on the nodes; an administrator must run `pinfold "
 			      "node gc`");
+	if (!read_credit(gate, request->old, &credit, err))
+		return false;
+	quotas = owners_with_credit(gate->owners, gate->owner, credit, gate->mem);
 	if (gate->options->shared && wanted > taken && !gate->usage_is_fresh) {
 		if (!owners_refresh(gate->owners, quotas, err))
 			return false;
@@ -301,16 +320,22 @@ bool gate_check(struct gate *gate, const struct gate_request *request, struct ga
 	return true;
 }
 
-bool gate_bytes_left(const struct gate *gate, uint64_t *out, struct err *err)
+/* The usage is read first, so that a version that leaves meanwhile is not credited twice. */
+bool gate_bytes_left(const struct gate *gate, const struct owner_pin *replaced, uint64_t *out,
+		     struct err *err)
 {
-	uint64_t max = owners_bounds(gate->owners, gate->owner).max_bytes;
+	const uint64_t max = owners_bounds(gate->owners, gate->owner).max_bytes;
+	struct owner_credit credit;
 	struct owner_usage usage;
+	uint64_t staying;
 
 	*out = UINT64_MAX;
 	if (max == 0)
 		return true;
-	if (!store_usage(gate->store, gate->call->owner, &usage, err))
+	if (!store_usage(gate->store, gate->call->owner, &usage, err) ||
+	    !read_credit(gate, replaced, &credit, err))
 		return false;
-	*out = usage.bytes < max ? max - usage.bytes : 0;
+	staying = usage.bytes > credit.bytes ? usage.bytes - credit.bytes : 0;
+	*out = staying < max ? max - staying : 0;
 	return true;
 }

@@ -11,8 +11,8 @@
 #pragma once
 
 #include "service/deny.h"
+#include "service/pins/pending_bytes.h"
 #include "service/pins/pins.h"
-#include "service/pins/restored_sizes.h"
 
 enum gate_operation {
 	GATE_CREATE,
@@ -37,7 +37,7 @@ struct gate {
 	/* GATE_IMPORT needs none of these. */
 	const struct pins_options *options;
 	struct owners *owners;
-	struct restored_sizes *restored_sizes;
+	struct pending_bytes *pending_bytes;
 	const struct pins_call *call;
 	const struct owner_row *owner;
 	int64_t now_us;
@@ -77,5 +77,7 @@ bool gate_settings(const struct gate *gate, const struct gate_request *request,
 struct pin_attributes gate_attributes(struct slice cid, const struct pin_settings *settings,
 				      int64_t now_us);
 
-/* What is left of the owner's storage quota; UINT64_MAX if it has none. */
-bool gate_bytes_left(const struct gate *gate, uint64_t *out, struct err *err) MUST_CHECK;
+/* What is left of the owner's storage quota for a pin that replaces `replaced`, which may be NULL, or what the call
+ * says is leaving.  UINT64_MAX if the owner has no quota. */
+bool gate_bytes_left(const struct gate *gate, const struct owner_pin *replaced, uint64_t *out,
+		     struct err *err) MUST_CHECK;

@@ -390,10 +390,33 @@ static void supersede(struct folding *f, struct pin_item *item, const struct req
 		item->last = pin_settings_copy(&r->revision->settings, f->group->mem);
 }
 
+/* The end comes first, so that no part of the write shows a live request. */
+static void discard(struct folding *f, struct pin_item *item, const struct request *r)
+{
+	uint64_t rev;
+
+	item->outcome = PINS_DONE;
+	if (r || item->rev || too_many_facts(f, item))
+		return;
+	f->seen = rev = version_next(f->seen, f->now_us, f->group->instance);
+	end(f, item,
+	    (struct fact){ .cause = END_BY_OWNER, .reason = SLICE_LIT("its upload was refused") });
+	add_fact(f, item,
+		 (struct fact){ .kind = FACT_CREATE,
+				.created_at = item->created_at,
+				.mode = PIN_RECURSIVE,
+				.cid_base = item->cid.ptr[0] == 1 ? 'b' : 'Q',
+				.allocations = item->ask.allocations });
+	add_fact(f, item,
+		 (struct fact){ .kind = FACT_REVISION,
+				.rev = rev,
+				.settings = { .rf_min = 1, .rf_max = 1 } });
+}
+
 static void (*const verbs[])(struct folding *f, struct pin_item *item, const struct request *r) = {
 	[VERB_CREATE] = create,           [VERB_REVISE] = revise,       [VERB_RETRY] = retry,
 	[VERB_REMOVE] = remove_request,   [VERB_SUPERSEDE] = supersede, [VERB_CATCH_UP] = catch_up,
-	[VERB_REMOVE_KEPT] = remove_kept,
+	[VERB_REMOVE_KEPT] = remove_kept, [VERB_DISCARD] = discard,
 };
 
 static void look(struct folding *f)
@@ -421,7 +444,7 @@ bool pin_fold_decide(void *ctx, const struct cid_view *view, int64_t now_us, str
 	struct folding f = { .group = group, .view = view, .now_us = now_us, .mem = mem };
 
 	look(&f);
-	f.facts = arena_new_array(mem, struct fact, 2 * group->n);
+	f.facts = arena_new_array(mem, struct fact, 3 * group->n);
 	for (size_t i = 0; i < group->n; i++) {
 		struct pin_item *item = group->items[i];
 

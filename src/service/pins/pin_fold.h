@@ -25,6 +25,7 @@ enum pin_verb {
 	VERB_SUPERSEDE,   /* end in favour of `heir` */
 	VERB_CATCH_UP,    /* give a replacement `late` */
 	VERB_REMOVE_KEPT, /* end a replaced request whose content is kept */
+	VERB_DISCARD,     /* make a request that has ended, for the nodes in `ask.allocations` */
 };
 
 struct pin_item {

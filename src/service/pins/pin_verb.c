@@ -55,7 +55,7 @@ bool verb_begin(struct verb_call *v, struct pins *pins, const struct pins_call *
 				 .mem = mem,
 				 .options = &pins->options,
 				 .owners = pins->owners,
-				 .restored_sizes = pins->restored_sizes,
+				 .pending_bytes = pins->pending_bytes,
 				 .call = call,
 				 .owner = v->owner,
 				 .now_us = v->now_us };
@@ -242,7 +242,7 @@ static bool starts_work(const struct pin_group *group, const struct cid_view *vi
 
 		if (item->outcome != PINS_DONE || item->rev == 0)
 			continue;
-		if (item->verb == VERB_REMOVE_KEPT)
+		if (item->verb == VERB_REMOVE_KEPT || item->verb == VERB_DISCARD)
 			return true;
 		if (item->verb == VERB_REMOVE || item->verb == VERB_SUPERSEDE)
 			n_ended++;

@@ -20,7 +20,7 @@
 struct pins {
 	struct pins_options options;
 	struct owners *owners;
-	struct restored_sizes *restored_sizes;
+	struct pending_bytes *pending_bytes;
 	struct cache *gateway_defaults;
 	struct used_versions used_versions;
 };

@@ -18,7 +18,7 @@ struct pins *pins_new(const struct pins_options *options)
 	if (p->options.rf_max == 0)
 		p->options.rf_max = p->options.rf_min;
 	p->owners = owners_new(options->store, options->clock, &options->bounds);
-	p->restored_sizes = restored_sizes_new();
+	p->pending_bytes = pending_bytes_new();
 	p->gateway_defaults = cache_new(options->clock);
 	return p;
 }
@@ -28,7 +28,7 @@ void pins_free(struct pins *pins)
 	if (!pins)
 		return;
 	owners_free(pins->owners);
-	restored_sizes_free(pins->restored_sizes);
+	pending_bytes_free(pins->pending_bytes);
 	cache_free(pins->gateway_defaults);
 	xfree(pins);
 }
@@ -208,7 +208,7 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 	request.ask = &v.entries->item.ask;
 	request.asked_at = v.now_us;
 	return gate_settings(&v.gate, &request, &out->settings, err) &&
-	       gate_bytes_left(&v.gate, &out->bytes_left, err);
+	       gate_bytes_left(&v.gate, replaced ? v.entries->row : NULL, &out->bytes_left, err);
 }
 
 void pins_release(struct pins *pins, struct slice owner, struct pins_reservation *reservation)
@@ -223,8 +223,8 @@ static void note_known_sizes(const struct verb_call *v)
 {
 	for (const struct entry *e = v->entries; e < v->entries + v->n; e++)
 		if (!e->settled && e->result->outcome == PINS_DONE && e->item.ask.known_size > 0)
-			restored_sizes_add(v->pins->restored_sizes, v->call->owner, e->item.id,
-					   e->item.ask.known_size);
+			pending_bytes_add(v->pins->pending_bytes, v->call->owner, e->item.id,
+					  e->item.ask.known_size);
 }
 
 bool pins_create(struct pins *pins, const struct pins_call *call, const struct pin_ask *asks,
