@@ -115,7 +115,8 @@ static bool add_entry(struct upload_files *files, const char *path, const char *
 	return append(files, (struct local_file){ .kind = LOCAL_FILE,
 						  .path = path,
 						  .name = name,
-						  .size = (uint64_t)st->st_size });
+						  .size = (uint64_t)st->st_size,
+						  .modified = st->st_mtim });
 }
 
 static const char *last_part(const char *path, struct arena *mem)
@@ -202,6 +203,27 @@ static bool open_file(struct local_reader *r, const struct local_file *file, str
 	return true;
 }
 
+static bool report_change(const struct local_file *file, struct err *err)
+{
+	return err_set(err, ERR_INVALID, "%s has changed during the upload; run the command again",
+		       file->path);
+}
+
+/* It follows the read, so that it covers all bytes that were read.  Some network file systems have no stable inodes. */
+static bool check_unchanged(int fd, const struct local_file *file, struct err *err)
+{
+	struct stat st;
+
+	if (fstat(fd, &st) != 0)
+		return cannot_read(file->path, err);
+	if ((uint64_t)st.st_size != file->size)
+		return report_change(file, err);
+	if (st.st_mtim.tv_sec != file->modified.tv_sec ||
+	    st.st_mtim.tv_nsec != file->modified.tv_nsec)
+		return report_change(file, err);
+	return true;
+}
+
 bool local_read(struct local_reader *r, const struct local_file *file, uint64_t offset, size_t len,
 		struct buf *out, struct err *err)
 {
@@ -224,8 +246,7 @@ bool local_read(struct local_reader *r, const struct local_file *file, uint64_t 
 		if (file->kind == LOCAL_STREAM)
 			break;
 		if (got == 0)
-			return err_set(err, ERR_INVALID, "%s has shrunk while it was read",
-				       file->path);
+			return report_change(file, err);
 	}
-	return true;
+	return file->kind == LOCAL_STREAM || check_unchanged(r->fd, file, err);
 }

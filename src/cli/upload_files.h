@@ -2,6 +2,7 @@
 #pragma once
 
 #include <sys/types.h>
+#include <time.h>
 
 #include "base/buf.h"
 #include "base/err.h"
@@ -15,6 +16,7 @@ struct local_file {
 	const char *path; /* of a link: its target */
 	const char *name; /* in the upload, such as "site/a/b" */
 	uint64_t size;
+	struct timespec modified; /* of a LOCAL_FILE, when it was listed */
 };
 
 struct upload_skips {
@@ -54,7 +56,8 @@ struct local_reader {
 	int fd;
 };
 
-/* Appends `len` bytes from `offset` of a file.  Of a stream, it appends the next bytes instead, and none at its end. */
+/* Appends `len` bytes from `offset` of a file, and fails if that has changed since it was listed.  Of a stream, it
+ * appends the next bytes instead, and none at its end. */
 bool local_read(struct local_reader *r, const struct local_file *file, uint64_t offset, size_t len,
 		struct buf *out, struct err *err) MUST_CHECK;
 
