@@ -9,20 +9,34 @@
 #include "dag/walk.h"
 #include "interop/car_blocks.h"
 
-#define FREE_REQUESTS    256
-#define REQUEST_BYTES    4096 /* what each further request is taken to cost */
+#define FREE_READS       32
+#define READ_BYTES       ((uint64_t)32 << 10) /* an upload of this size costs about as much as a read */
+#define LARGE_BYTES      ((uint64_t)256 << 10) /* an old subtree of this size is always worth a read */
+#define ROUTE_BYTES      4000                  /* proxies limit a request line to 8 KiB */
 #define LEAF_FRAME_BYTES 32
 
 /* ---- the comparison ---- */
 
+struct old_block { /* that is to be read */
+	struct cid cid;
+	const char *position; /* as in walk_write_position() */
+	bool is_small;
+};
+
 struct comparing {
 	struct upload_delta *delta;
 	struct client *client;
+	struct arena *mem;
 	const char *id;
 	struct map directory_names; /* of the new version */
-	struct buf position;        /* as in walk_write_position() */
-	uint64_t n_requests;
-	bool has_failed;
+
+	struct old_block *queue; /* level by level, and each level in the order of a walk */
+	size_t n, cap;
+	size_t next, batch_end; /* the blocks of the running request that have not come yet */
+	struct car_blocks car;
+	uint64_t all_bytes, n_small_reads;
+	bool has_root;
+	bool takes_lists; /* the server does; one of 0.5.0 takes one position */
 };
 
 static void mark_held(void *ctx, const struct cid *cid)
@@ -39,39 +53,6 @@ static void mark_held(void *ctx, const struct cid *cid)
 	if (!block->file)
 		is_well_formed = block_links(cid, block->bytes, mark_held, delta);
 	assert(is_well_formed);
-}
-
-static bool take_bytes(void *car, struct slice bytes)
-{
-	struct buf *input = car_blocks_input(car);
-
-	buf_add_slice(input, bytes);
-	return input->len <= CAR_BLOCK_MAX;
-}
-
-/* A block that is denied or damaged fails alone. */
-static bool read_old_block(struct comparing *c, struct car_blocks *car, struct car_block *out)
-{
-	const char *route = arena_printf(c->client->in->mem,
-					 "/v1/pins/%s/content?format=walk&single=true&from=%.*s",
-					 c->id, SLICE_FMT(buf_slice(&c->position)));
-	CLEANUP(buf_free) struct buf refusal = { 0 };
-	struct receive_retries retries = { 0 };
-	struct http_attempt last;
-	struct err ignored;
-	bool taken;
-
-	c->n_requests++;
-	do {
-		car_blocks_free(car);
-		refusal.len = 0;
-		last = receive_once(c->client, route,
-				    (struct receive_taker){ .take = take_bytes, .ctx = car },
-				    &refusal);
-	} while (receive_waits_to_retry(&retries, last));
-	c->has_failed = last.status != 200 && last.status != 403 && last.status != 409;
-	return car_blocks_take(car, out, &taken, &ignored) && taken &&
-	       block_matches(&out->cid, out->data);
 }
 
 static bool may_have_links(const struct comparing *c, struct unixfs_node *parent,
@@ -93,55 +74,146 @@ static bool may_have_links(const struct comparing *c, struct unixfs_node *parent
 	       map_get(&c->directory_names, link.name);
 }
 
-static bool is_worth_a_request(const struct comparing *c)
+static void enqueue(struct comparing *c, struct old_block block)
 {
-	if (c->has_failed || slice_count(buf_slice(&c->position), '.') >= WALK_DIRECTORIES_MAX)
-		return false;
-	return c->n_requests < FREE_REQUESTS + c->delta->new_bytes / REQUEST_BYTES;
+	c->queue = arena_grow(c->mem, c->queue, c->n, &c->cap, sizeof(*c->queue));
+	c->queue[c->n++] = block;
 }
 
-static bool compare_block(struct comparing *c);
-
-static void compare_links(struct comparing *c, struct unixfs_node node)
+static size_t depth_of(const struct old_block *block)
 {
-	const size_t position_len = c->position.len;
+	return *block->position ? slice_count(slice_str(block->position), '.') + 1 : 0;
+}
+
+static void compare_links(struct comparing *c, struct old_block parent, struct unixfs_node node)
+{
 	struct dag_link link;
 
 	for (struct slice links = node.links; dag_pb_next_link(&links, &link);)
 		mark_held(c->delta, &link.cid);
-	for (size_t i = 0; is_worth_a_request(c) && dag_pb_next_link(&node.links, &link); i++) {
+	if (depth_of(&parent) > WALK_DIRECTORIES_MAX)
+		return;
+	for (size_t i = 0; dag_pb_next_link(&node.links, &link); i++) {
 		if (!may_have_links(c, &node, link) ||
 		    map_get(&c->delta->dag->blocks, cid_slice(&link.cid)))
 			continue;
-		buf_printf(&c->position, "%s%zu", position_len > 0 ? "." : "", i);
-		(void)compare_block(c);
-		c->position.len = position_len;
+		enqueue(c, (struct old_block){
+				   .cid = link.cid,
+				   .is_small = link.dag_size < LARGE_BYTES,
+				   .position = arena_printf(c->mem, "%s%s%zu", parent.position,
+							    *parent.position ? "." : "", i) });
 	}
 }
 
-/* Marks what is below the old block at the position.  False if that block cannot be read. */
-static bool compare_block(struct comparing *c)
+/* The server leaves out a block that is denied or damaged. */
+static void compare_block(struct comparing *c, const struct car_block *block)
 {
-	struct car_blocks car = { 0 };
 	struct unixfs_node node;
-	struct car_block block;
-	struct err ignored;
-	const bool ok = read_old_block(c, &car, &block) &&
-			unixfs_decode(&block.cid, block.data, &node, &ignored);
+	size_t at = c->next;
 
-	if (ok) {
-		mark_held(c->delta, &block.cid);
-		compare_links(c, node);
+	while (at > 0 && at < c->batch_end && !cid_eq(&c->queue[at].cid, &block->cid))
+		at++;
+	if (at == c->batch_end || !block_matches(&block->cid, block->data))
+		return;
+	c->next = at + 1;
+	if (!unixfs_decode(&block->cid, block->data, &node, &(struct err){ 0 }))
+		return;
+	c->has_root = true;
+	c->n_small_reads += c->queue[at].is_small;
+	mark_held(c->delta, &block->cid);
+	compare_links(c, c->queue[at], node);
+}
+
+static bool take_bytes(void *comparing, struct slice bytes)
+{
+	struct comparing *c = comparing;
+	struct car_block block;
+	bool taken = true;
+
+	buf_add_slice(car_blocks_input(&c->car), bytes);
+	while (taken) {
+		if (!car_blocks_take(&c->car, &block, &taken, &(struct err){ 0 }))
+			return false;
+		if (taken)
+			compare_block(c, &block);
 	}
-	car_blocks_free(&car);
-	return ok;
+	return true;
+}
+
+/* Small subtrees are read only while that pays.  If all of them have changed, it is quicker to send them. */
+static uint64_t small_reads_left(const struct comparing *c)
+{
+	const uint64_t earned = FREE_READS + (c->all_bytes - c->delta->new_bytes) / READ_BYTES;
+
+	return earned > c->n_small_reads ? earned - c->n_small_reads : 0;
+}
+
+static bool has_room(const struct comparing *c, const struct buf *positions)
+{
+	if (c->batch_end == c->n || positions->len > (c->takes_lists ? ROUTE_BYTES : 0))
+		return false;
+	return depth_of(&c->queue[c->batch_end]) == depth_of(&c->queue[c->next]);
+}
+
+/* Appends a comma and a position for each block.  It ends where the small reads run out, because they may earn more. */
+static void plan_batch(struct comparing *c, struct buf *positions)
+{
+	uint64_t left = small_reads_left(c);
+	const bool skips_small = left == 0;
+
+	for (c->batch_end = c->next; has_room(c, positions); c->batch_end++) {
+		const struct old_block *block = &c->queue[c->batch_end];
+
+		if (block->is_small && skips_small)
+			continue;
+		if (block->is_small && left-- == 0)
+			return;
+		buf_printf(positions, ",%s", block->position);
+	}
+}
+
+static struct http_attempt request_batch(struct comparing *c)
+{
+	CLEANUP(buf_free) struct buf positions = { 0 };
+	CLEANUP(buf_free) struct buf refusal = { 0 };
+	struct http_attempt last;
+
+	plan_batch(c, &positions);
+	if (positions.len == 0)
+		return (struct http_attempt){ .status = 200 };
+	last = receive_once(c->client,
+			    arena_printf(c->mem,
+					 "/v1/pins/%s/content?format=walk&single=true&from=%.*s",
+					 c->id, (int)positions.len - 1, positions.ptr + 1),
+			    (struct receive_taker){ .take = take_bytes, .ctx = c }, &refusal);
+	car_blocks_free(&c->car);
+	return last;
+}
+
+/* False if further requests are of no use. */
+static bool compare_batch(struct comparing *c)
+{
+	struct receive_retries retries = { 0 };
+	struct http_attempt last;
+
+	do
+		last = request_batch(c);
+	while (c->next < c->batch_end && receive_waits_to_retry(&retries, last));
+	if (last.status == 400 && c->takes_lists) {
+		c->takes_lists = false;
+		return true;
+	}
+	c->next = c->batch_end;
+	return last.status == 200 || last.status == 403 || last.status == 409;
 }
 
 bool upload_delta_find(struct upload_delta *out, struct local_dag *dag, struct client *client,
 		       const char *id)
 {
-	struct comparing c = { .delta = out, .client = client, .id = id };
-	bool ok;
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct comparing c = {
+		.delta = out, .client = client, .mem = mem, .id = id, .takes_lists = true
+	};
 
 	*out = (struct upload_delta){ .dag = dag,
 				      .new_files = dag->files->n_files,
@@ -156,11 +228,12 @@ bool upload_delta_find(struct upload_delta *out, struct local_dag *dag, struct c
 			(void)map_ensure(&c.directory_names,
 					 slice_str(slash ? slash + 1 : file->name), 1);
 	}
-	(void)buf_reserve(&c.position, 1);
-	ok = compare_block(&c);
+	c.all_bytes = out->new_bytes;
+	enqueue(&c, (struct old_block){ .position = "" });
+	for (bool ok = true; ok && c.next < c.n;)
+		ok = compare_batch(&c);
 	map_free(&c.directory_names);
-	buf_free(&c.position);
-	return ok;
+	return c.has_root;
 }
 
 /* ---- the CAR ---- */

@@ -1,7 +1,7 @@
 /*
  * upload_delta.h -- the blocks of a local DAG that the version which it replaces lacks (rule R21).
  *
- * The old DAG is read from its root, and only where it differs and probably has links.  A block that is overlooked is sent again.
+ * The old DAG is read level by level, and only where it differs and probably has links.  A block that is overlooked is sent again.
  */
 #pragma once
 

@@ -42,6 +42,8 @@ struct download_part { /* what it points to outlives the download */
 	struct car_position after;        /* a CAR leaves out these first blocks */
 	const struct walk_position *from; /* of a walk; NULL: its root */
 	bool single;                      /* it ends after its first block */
+	struct slice
+		positions; /* instead, only the blocks at these, with commas and in the walk's order */
 	const char *options; /* further parameters for Kubo, each with a leading '&'; may be NULL */
 };
 

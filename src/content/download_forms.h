@@ -20,6 +20,7 @@ struct download {
 	struct err failure; /* follows the piece */
 
 	struct walk *walk;
+	struct walk_position *next; /* taken from part.positions; NULL before the first */
 	uint64_t n_blocks, n_notes; /* that were sent */
 	bool in_file;               /* of a tar */
 	bool holds_file; /* it goes into `held`, and into the piece only when it is whole */

@@ -263,17 +263,57 @@ static bool get_block(struct download *d, const struct walk_step *want, struct s
 	return block_source_get_part(&d->source, &d->node.cid, &part, want->whole, out, err);
 }
 
+static void send_block(struct download *d, const struct cid *cid, struct slice block)
+{
+	if (d->n_blocks++ == 0)
+		car_add_header(&d->piece, &d->node.cid);
+	car_add_block(&d->piece, cid, block);
+}
+
+/* Ends the download after the last one. */
+static bool take_position(struct download *d, struct err *err)
+{
+	if (!d->next)
+		d->next = arena_new_of(d->mem, struct walk_position);
+	d->end = d->part.positions.len == 0;
+	if (d->end && d->n_blocks == 0)
+		car_add_header(&d->piece, &d->node.cid);
+	return d->end || walk_parse_position(slice_cut(&d->part.positions, ','), d->next, err);
+}
+
+/* Reads only the blocks that lead to the listed positions.  One that is denied or absent is left out. */
+static bool supply_listed(struct download *d, const struct walk_step *want, struct err *err)
+{
+	const enum walk_order order = d->next ? walk_compare(d->walk, d->next) : WALK_PAST;
+	struct slice block;
+
+	if (order == WALK_PAST)
+		return take_position(d, err);
+	if (order == WALK_BEFORE) {
+		walk_next(d->walk);
+		return true;
+	}
+	if (!block_source_get(&d->source, &want->cid, false, &block, err)) {
+		walk_next(d->walk);
+		return may_go_on(d);
+	}
+	if (order == WALK_AT)
+		send_block(d, &want->cid, block);
+	walk_give(d->walk, block);
+	return true;
+}
+
 static bool supply(struct download *d, const struct walk_step *want, struct err *err)
 {
 	const struct cid cid = want->cid;
 	struct slice block;
 
+	if (d->next || d->part.positions.len > 0)
+		return supply_listed(d, want, err);
 	if (!get_block(d, want, &block, err))
 		return may_go_on(d) && skip(d, want, why_unread(d, want, err));
 	if (d->part.format == DOWNLOAD_WALK && !want->before_start) {
-		if (d->n_blocks++ == 0)
-			car_add_header(&d->piece, &d->node.cid);
-		car_add_block(&d->piece, &want->cid, block);
+		send_block(d, &want->cid, block);
 		d->end = d->part.single;
 	}
 	walk_give(d->walk, block);

@@ -434,6 +434,20 @@ void walk_write_position(const struct walk *w, struct buf *out)
 		buf_printf(out, "%s%u", i > 0 ? "." : "", w->frames[i].n_taken - 1);
 }
 
+enum walk_order walk_compare(const struct walk *w, const struct walk_position *position)
+{
+	assert(w->step.kind == WALK_WANT);
+	for (size_t i = 0; i < w->depth; i++) {
+		const uint32_t link = w->frames[i].n_taken - 1;
+
+		if (i == position->n || link > position->links[i])
+			return WALK_PAST;
+		if (link < position->links[i])
+			return WALK_BEFORE;
+	}
+	return w->depth == position->n ? WALK_AT : WALK_ABOVE;
+}
+
 static bool parse_index(struct slice digits, uint32_t *out)
 {
 	*out = 0;

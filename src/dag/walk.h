@@ -81,5 +81,10 @@ void walk_abandon(struct walk *w);
 /* Appends the position of the wanted block, such as "3.17", or nothing for the root. */
 void walk_write_position(const struct walk *w, struct buf *out);
 
-/* Reads such a text.  ERR_INVALID. */
+enum walk_order { WALK_BEFORE, WALK_ABOVE, WALK_AT, WALK_PAST };
+
+/* Where the wanted block is, as seen from a position.  What is below the position is past it. */
+enum walk_order walk_compare(const struct walk *w, const struct walk_position *position);
+
+/* Reads the text of a position.  ERR_INVALID. */
 bool walk_parse_position(struct slice text, struct walk_position *out, struct err *err) MUST_CHECK;

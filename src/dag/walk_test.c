@@ -235,6 +235,29 @@ static void a_walk_from_any_position_is_the_rest_of_the_whole_one(void **state U
 	}
 }
 
+static void a_wanted_block_is_ordered_against_a_position(void **state UNUSED)
+{
+	static const struct {
+		const char *position;
+		enum walk_order order;
+	} rows[] = {
+		{ "", WALK_PAST }, { "0", WALK_PAST },    { "0.5", WALK_PAST },
+		{ "1", WALK_AT },  { "1.0", WALK_ABOVE }, { "2", WALK_BEFORE },
+	};
+	const struct child root = NODE("", DIRECTORY, leaf("a", "1"), leaf("b", "2"));
+	CLEANUP(walk_free) struct walk *w = walk_new(&(struct walk_options){ .root = root.cid });
+	struct walk_position position;
+	struct err err;
+
+	walk_give(w, *(struct slice *)map_get(&blocks, cid_slice(&root.cid)));
+	for (unsigned wanted = 0; walk_step(w)->kind != WALK_WANT || wanted++ == 0;)
+		walk_next(w);
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		assert_true(walk_parse_position(slice_str(rows[i].position), &position, &err));
+		assert_int_equal(walk_compare(w, &position), rows[i].order);
+	}
+}
+
 static void malformed_positions_are_refused(void **state UNUSED)
 {
 	static const char *const bad[] = { ".", "1.", ".1", "1..2", "-1", "x", "4294967296" };
@@ -330,6 +353,7 @@ int main(void)
 		cmocka_unit_test(a_shard_holds_each_name_in_one_place),
 		cmocka_unit_test(any_range_is_that_part_of_the_file),
 		cmocka_unit_test(a_walk_from_any_position_is_the_rest_of_the_whole_one),
+		cmocka_unit_test(a_wanted_block_is_ordered_against_a_position),
 		cmocka_unit_test(malformed_positions_are_refused),
 		cmocka_unit_test(blocks_are_checked_with_their_own_function),
 	};

@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import json
 import os
+import re
 import subprocess
 import threading
 import time
@@ -84,6 +85,39 @@ class Limits(Site):
         self.assertEqual(new["cid"], self.kubo_cid("-r", files[0].parent))
         self.assertIn("Sent 1 of", new["notes"])
         self.assertLess(wire.passed.total(), 100_000)
+
+    def test_many_changed_pages_take_few_requests_and_keep_their_images(self):
+        requests = []
+        wire = Wire(self.serve().port, lambda _, data: requests.extend(re.findall(rb"^GET /v1/pins/.*content", data)))
+        for images in False, True:
+            site = self.dir / self._testMethodName / str(images)
+            for n in range(300):
+                self.write(f"{images}/{n}/index.html", os.urandom(2000))
+                if images:
+                    self.write(f"{images}/{n}/photo", os.urandom(100_000))
+            old = self.add("-r", site, "--wait")
+            for page in site.glob("*/index.html"):
+                page.write_bytes(os.urandom(2000))
+            requests.clear()
+            new = self.add("-r", site, "--replace", old["id"], **self.through(wire))
+            self.assertEqual(new["cid"], self.kubo_cid("-r", site))
+            self.assertIn(f"Sent 300 of {600 if images else 300} files", new["notes"])
+            self.assertIn(len(requests), range(2, 6))
+
+    def test_a_file_that_changes_after_the_listing_fails_the_upload(self):
+        self.serve()
+        first, file = self.write("d/a", os.urandom(30 * MIB)), self.write("d/b", b"[10, 20]")
+
+        def save(text):
+            file.with_name("saved").write_text(text)
+            file.with_name("saved").replace(file)
+
+        for change in (lambda: save("[10, 20, 30]"), lambda: file.write_text("[11, 21, 31]"), lambda: save("")):
+            changes = [change]
+            wire = Wire(self.p.port, lambda _, data, todo=changes: b"POST /v1/add" in data and todo.pop()() and False)
+            said = self.add("-r", first.parent, code=1, **self.through(wire))["notes"]
+            self.assertIn(f"{file} has changed during the upload", said)
+        self.assertEqual(self.pins(), [])
 
     def test_everything_is_sent_if_the_node_has_lost_a_block(self):
         self.serve()

@@ -23,7 +23,14 @@ static bool read_walk_options(struct call *c, struct download_part *part, struct
 	part->single = slice_eq_str(single, "true");
 	if (single.len > 0 && !part->single && !slice_eq_str(single, "false"))
 		return err_set(err, ERR_INVALID, "single must be true or false");
-	return walk_parse_position(from, position, err) || err_wrap(err, "from");
+	if (!part->single || slice_count(from, ',') == 0)
+		return walk_parse_position(from, position, err) || err_wrap(err, "from");
+	part->from = NULL;
+	part->positions = from;
+	while (from.len > 0)
+		if (!walk_parse_position(slice_cut(&from, ','), position, err))
+			return err_wrap(err, "from");
+	return true;
 }
 
 static bool read_car_options(struct call *c, struct download_part *part, struct err *err)
