@@ -103,8 +103,9 @@ enum route_repeat {                /* what an Idempotency-Key does */
 		    REPEAT_OWN,    /* the handler sees to it, or there is nothing to do */
 		    REPEAT_SAME,   /* the same reply again: once.h */
 		    REPEAT_SECRET, /* the same, but the reply is not kept */
+		    REPEAT_CALLER, /* the same reply again, but only for the same credential */
 		    REPEAT_LINES,  /* refused: each line has its own */
-		    REPEAT_NEVER,  /* refused: a stream, or a reply that is for one caller */
+		    REPEAT_NEVER,  /* refused: a stream, a sign-in, or a link */
 };
 
 struct route {

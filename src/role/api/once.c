@@ -21,6 +21,8 @@ static struct slice fingerprint(struct call *c)
 		buf_add(&b, &len, sizeof(len));
 		buf_add_slice(&b, *parts[i]);
 	}
+	if (c->route->repeat == REPEAT_CALLER) /* a path such as "current" depends on the caller */
+		buf_printf(&b, "%s %s", c->who.session_id, c->who.subject);
 	SHA256(b.ptr, b.len, digest);
 	return arena_copy(c->mem, SLICE_OF(digest, sizeof(digest)));
 }

@@ -260,6 +260,7 @@ static bool run_handler(struct call *c, struct err *err)
 	switch (c->route->repeat) {
 	case REPEAT_SAME:
 	case REPEAT_SECRET:
+	case REPEAT_CALLER:
 		return handle_once(c, err);
 	case REPEAT_LINES:
 		if (http_header_get(c->req, "Idempotency-Key"))

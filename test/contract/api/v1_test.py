@@ -521,6 +521,19 @@ class V1(unittest.TestCase):
         bulk = self.ask("POST", "/v1/bulk/create", raw="{}\n", headers={"Idempotency-Key": "one"})
         self.assert_problem(bulk, 400, "invalid")
 
+    def test_a_change_of_roles_or_sessions_is_replayed_only_to_its_caller(self):
+        again = {"Idempotency-Key": "one"}
+        member = "/v1/members/key:" + self.ask("POST", "/v1/keys", {"scope": "read"}).json["id"]
+        for call in (("PATCH", member, {"add": ["billing"]}), ("DELETE", member, None)):
+            first, second = (self.ask(*call, headers=again) for _ in range(2))
+            self.assertLess(first.status, 300, first.body)
+            self.assertEqual((second.body, second.headers["Idempotency-Replayed"]), (first.body, "true"))
+        key = self.ask("POST", "/v1/keys", {"scope": "read"}).json["key"]
+        one, other = (self.probe.ask("POST", "/v1/sessions", key=key).json["token"] for _ in range(2))
+        self.assertEqual(self.probe.ask("DELETE", "/v1/sessions/current", key=one, headers=again).status, 204)
+        reused = self.probe.ask("DELETE", "/v1/sessions/current", key=other, headers=again)
+        self.assert_problem(reused, 422, "idempotency_key_reused")
+
     def test_a_secret_is_told_once_and_a_key_turned_once(self):
         again = {"Idempotency-Key": "one"}
         made = self.ask("POST", "/v1/keys", {"scope": "write"}, headers=again)
