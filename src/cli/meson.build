@@ -15,6 +15,7 @@ cli = declare_dependency(
     commit_c,
     'ask.c',
     'backup_files.c',
+    'call_retry.c',
     'client.c',
     'client_open.c',
     'cmd/cluster_check.c',
@@ -149,5 +150,7 @@ foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values'
   test('cli/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach
+test('cli/call_retry', executable('call_retry_test', 'call_retry_test.c',
+  dependencies: [cli, cmocka]), suite: 'unit')
 test('cli/cmd/cmd_store', executable('cmd_store_test', 'cmd/cmd_store_test.c',
   dependencies: [cli, cmocka]), suite: ['unit', 'no-tsan', 'slow'])

@@ -1,14 +1,7 @@
 /* upload_retry.h -- whether an upload can be sent again without making a second pin (rule R6).  Pure. */
 #pragma once
 
-#include "http_client/retry.h"
-
-struct upload_attempt {
-	struct http_attempt http;
-	const char *code, *detail; /* of Pinfold's refusal; empty: it is none */
-	bool has_key;
-	bool was_sent_whole;
-};
+#include "cli/call_retry.h"
 
 struct upload_history { /* zeroed at first */
 	unsigned made;
@@ -23,4 +16,4 @@ enum upload_next {
 
 /* Adds an attempt to the history, and decides what follows it. */
 enum upload_next upload_retry_decide(struct upload_history *history,
-				     const struct upload_attempt *last);
+				     const struct call_attempt *last);

@@ -34,10 +34,10 @@ static void an_unknown_outcome_is_repeated_only_with_a_key(void **state UNUSED)
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		struct upload_attempt a = { .http = cases[i].http,
-					    .code = cases[i].code ? cases[i].code : "",
-					    .detail = "",
-					    .was_sent_whole = cases[i].is_whole };
+		struct call_attempt a = { .http = cases[i].http,
+					  .code = cases[i].code ? cases[i].code : "",
+					  .detail = "",
+					  .was_sent_whole = cases[i].is_whole };
 
 		assert_int_equal(upload_retry_decide(&(struct upload_history){ 0 }, &a) ==
 					 UPLOAD_AGAIN,
@@ -51,10 +51,10 @@ static void an_unknown_outcome_is_repeated_only_with_a_key(void **state UNUSED)
 
 static void the_key_is_not_given_up_after_an_unknown_outcome(void **state UNUSED)
 {
-	const struct upload_attempt old = { .http.status = 400,
-					    .code = "invalid",
-					    .detail = "uploads do not support Idempotency-Key",
-					    .has_key = true };
+	const struct call_attempt old = { .http.status = 400,
+					  .code = "invalid",
+					  .detail = "uploads do not support Idempotency-Key",
+					  .has_key = true };
 
 	assert_int_equal(upload_retry_decide(&(struct upload_history){ 0 }, &old),
 			 UPLOAD_AGAIN_WITHOUT_KEY);

@@ -105,7 +105,7 @@ static bool attempt(struct upload_send *s, const char *target, const struct uplo
 	s->sent = s->reply.len = 0;
 	progress_start(&t.progress);
 	s->last =
-		(struct upload_attempt){ .http = perform(&t, target, key), .has_key = key != NULL };
+		(struct call_attempt){ .http = perform(&t, target, key), .has_key = key != NULL };
 	if (upload_order_is_first(&s->session->order, s->number))
 		progress_clear(&t.progress);
 	body->rewind(body->ctx);

@@ -21,7 +21,7 @@ struct upload_send {
 	const char *label; /* for messages */
 
 	/* Results, zeroed at first.  The caller frees `reply`. */
-	struct upload_attempt last;
+	struct call_attempt last;
 	struct upload_history history;
 	struct buf reply;
 	uint64_t sent; /* bytes of the last attempt */

@@ -260,7 +260,7 @@ static bool send_new_blocks(struct adding *a, struct upload *u)
 {
 	const char *target =
 		arena_printf(u->files.mem, "/v1/add?format=car&delta=true%s", u->query);
-	const struct upload_attempt *last = &u->send.last;
+	const struct call_attempt *last = &u->send.last;
 	struct local_dag dag = local_dag_of(a, u);
 	struct upload_source body;
 	struct upload_delta delta;
