@@ -10,6 +10,7 @@
 #include "base/counted.h"
 #include "base/display_control.h"
 #include "base/percent.h"
+#include "cli/client_tries.h"
 #include "cli/table.h"
 #include "http_client/transport.h"
 #include "kubo/kubo.h"
@@ -88,6 +89,18 @@ static size_t take_reply(char *bytes, size_t size, size_t n, void *ctx)
 	return size * n;
 }
 
+/* The server speaks only of its last step, so its assurance does not hold for the request. */
+static const char *without_assurance(const char *detail, struct arena *mem)
+{
+	static const char assurance[] = "nothing was changed";
+	const char *at = strstr(detail, assurance);
+
+	if (!at)
+		return detail;
+	return arena_printf(mem, "%.*sthe request failed%s", (int)(at - detail), detail,
+			    at + strlen(assurance));
+}
+
 static enum exit_code refused(struct client *client, long status, struct slice body)
 {
 	CLEANUP(json) json_t *problem = json_loadb((const char *)body.ptr, body.len, 0, NULL);
@@ -96,6 +109,8 @@ static enum exit_code refused(struct client *client, long status, struct slice b
 	bool step_up = strcmp(member(mem, problem, "code", ""), "step_up_required") == 0;
 	bool rejected = status == 401 && !step_up;
 
+	if (client->may_be_done)
+		detail = without_assurance(detail, mem);
 	client->refusal = *detail ? detail : "the request was refused";
 	if (rejected)
 		fprintf(stderr, "pinfold: %s rejected the %s", client->base,
@@ -214,96 +229,171 @@ enum exit_code client_wait(struct client *client, const char *path, int64_t wait
 enum exit_code client_call(struct client *client, const char *method, const char *path,
 			   const json_t *body, json_t **reply)
 {
-	char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
-	enum exit_code code;
+	return client_send(client,
+			   (struct client_request){ .method = method, .path = path, .body = body },
+			   reply);
+}
 
-	if (body && !text) {
-		fputs("pinfold: cannot send the request, because an argument is not valid UTF-8\n",
-		      stderr);
-		if (reply)
-			*reply = NULL;
-		return EXIT_FAILED;
-	}
-	code = client_call_text(client, method, path, text, reply);
-	free(text);
-	return code;
+enum exit_code client_post(struct client *client, enum call_effect effect, const char *path,
+			   const json_t *body, json_t **reply)
+{
+	return client_send(client,
+			   (struct client_request){
+				   .method = "POST", .path = path, .body = body, .effect = effect },
+			   reply);
+}
+
+/* Makes all attempts of a request.  `answer` gets the body of the last reply. */
+static void exchange(struct client_tries *tries, const struct client_request *request,
+		     const char *accept, struct buf *answer)
+{
+	struct client *client = tries->client;
+	CURLcode sent;
+
+	do {
+		struct curl_slist *headers = client_tries_prepare(
+			tries, client_prepare(client, request->method, request->path, accept,
+					      request->text ? "application/json" : NULL));
+
+		if (request->text)
+			curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, request->text);
+		else if (strcmp(request->method, "GET") != 0)
+			curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, "");
+		answer->len = 0;
+		curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
+		curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, answer);
+		sent = curl_easy_perform(client->curl);
+		curl_slist_free_all(headers);
+	} while (client_tries_again(tries, sent, buf_slice(answer)));
 }
 
 enum exit_code client_get_text(struct client *client, const char *path, struct buf *out)
 {
-	struct curl_slist *headers = client_prepare(client, "GET", path, "*/*", NULL);
-	enum exit_code code;
-	CURLcode sent;
+	struct client_tries tries = client_tries_begin(client, CALL_READS);
+	CLEANUP(buf_free) struct buf answer = { 0 };
 
-	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
-	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, out);
-	sent = curl_easy_perform(client->curl);
-	code = client_outcome(client, sent, buf_slice(out));
-	curl_slist_free_all(headers);
-	return code;
+	exchange(&tries, &(struct client_request){ .method = "GET", .path = path }, "*/*", &answer);
+	buf_add_slice(out, buf_slice(&answer));
+	return client_tries_outcome(&tries, buf_slice(&answer));
 }
 
-enum exit_code client_call_text(struct client *client, const char *method, const char *path,
-				const char *text, json_t **reply)
+static bool is_absent(const struct client_request *request, const struct call_attempt *last)
 {
-	CLEANUP(buf_free) struct buf answer = { 0 };
-	struct curl_slist *headers = client_prepare(client, method, path, "application/json",
-						    text ? "application/json" : NULL);
-	enum exit_code code;
-	CURLcode sent;
+	if (request->absent == CLIENT_ANY_REFUSAL || request->is_for_note)
+		return call_is_refusal(last);
+	return request->absent != 0 && last->http.status == request->absent;
+}
 
-	if (text)
-		curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, text);
-	else if (strcmp(method, "GET") != 0)
-		curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, "");
-	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
-	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &answer);
-	sent = curl_easy_perform(client->curl);
-	code = client_outcome(client, sent, buf_slice(&answer));
-	curl_slist_free_all(headers);
+/* A server that gave no reply at all is reported by the request that the command depends on. */
+static enum exit_code warn_of_missing_note(struct client *client, const char *path,
+					   const struct call_attempt *last)
+{
+	if (last->http.status == 0)
+		return EXIT_UNREACHABLE;
+	fprintf(stderr,
+		"warning: A note may be missing, because %.*s could not be read (HTTP %ld)%s%s\n",
+		(int)strcspn(path, "?"), path, last->http.status, *last->detail ? ": " : ".",
+		text_cleaned(last->detail, client->in->mem));
+	return EXIT_FAILED;
+}
+
+static enum exit_code send_text(struct client *client, const struct client_request *request,
+				json_t **reply)
+{
+	const bool reads = strcmp(request->method, "GET") == 0;
+	struct client_tries tries =
+		client_tries_begin(client, reads ? CALL_READS : request->effect);
+	CLEANUP(buf_free) struct buf answer = { 0 };
+	enum exit_code code;
+
+	tries.limits.is_for_note = request->is_for_note;
+	exchange(&tries, request, "application/json", &answer);
+	if (is_absent(request, &tries.last))
+		return EXIT_DONE;
+	if (request->is_for_note && (client->status / 100 != 2 || tries.last.http.code != CURLE_OK))
+		return warn_of_missing_note(client, request->path, &tries.last);
+	code = client_tries_outcome(&tries, buf_slice(&answer));
 	client->kept_copies += header_number(client, "Pinfold-Copies-Kept");
 	client->pending_copies += header_number(client, "Pinfold-Copies-Pending");
-	if (reply)
-		*reply = NULL;
 	if (code || !reply || answer.len == 0)
 		return code;
 	*reply = json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
 	if (*reply)
 		return EXIT_DONE;
-	fprintf(stderr, "pinfold: the reply from %s is not JSON; is it a Pinfold server?\n",
-		client->base);
+	if (!request->is_for_note)
+		fprintf(stderr, "pinfold: the reply from %s is not JSON; is it a Pinfold server?\n",
+			client->base);
 	return EXIT_FAILED;
 }
 
-static json_t *try_call(struct client *client, const char *method, const char *path, long *status)
+enum exit_code client_send(struct client *client, struct client_request request, json_t **reply)
 {
-	CLEANUP(buf_free) struct buf answer = { 0 };
-	struct curl_slist *headers = client_prepare(client, method, path, "application/json", NULL);
-	CURLcode sent;
+	char *text = request.body ? json_dumps(request.body, JSON_COMPACT) : NULL;
+	enum exit_code code;
 
-	if (strcmp(method, "POST") == 0)
-		curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, "");
-	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
-	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &answer);
-	sent = curl_easy_perform(client->curl);
-	curl_slist_free_all(headers);
-	curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, status);
-	if (sent != CURLE_OK || *status / 100 != 2)
-		return NULL;
-	return json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
+	if (reply)
+		*reply = NULL;
+	if (request.body && !text) {
+		fputs("pinfold: cannot send the request, because an argument is not valid UTF-8\n",
+		      stderr);
+		return EXIT_FAILED;
+	}
+	if (text)
+		request.text = text;
+	code = send_text(client, &request, reply);
+	free(text);
+	return code;
+}
+
+enum exit_code client_find(struct client *client, const char *path, json_t **reply)
+{
+	return client_send(client,
+			   (struct client_request){ .method = "GET", .path = path, .absent = 404 },
+			   reply);
+}
+
+enum exit_code client_find_if_allowed(struct client *client, const char *path, json_t **reply)
+{
+	return client_send(client,
+			   (struct client_request){
+				   .method = "GET", .path = path, .absent = CLIENT_ANY_REFUSAL },
+			   reply);
+}
+
+json_t *client_get_for_note(struct client *client, const char *path)
+{
+	json_t *reply = NULL;
+
+	(void)client_send(
+		client,
+		(struct client_request){ .method = "GET", .path = path, .is_for_note = true },
+		&reply);
+	return reply;
+}
+
+enum exit_code client_call_text(struct client *client, const char *method, const char *path,
+				const char *text, json_t **reply)
+{
+	return client_send(client,
+			   (struct client_request){ .method = method, .path = path, .text = text },
+			   reply);
 }
 
 json_t *client_try_get(struct client *client, const char *path)
 {
-	long status = 0;
-
-	return try_call(client, "GET", path, &status);
+	return client_get_for_note(client, path);
 }
 
 json_t *client_try_post(struct client *client, const char *path, long *status)
 {
-	*status = 0;
-	return try_call(client, "POST", path, status);
+	const struct client_request request = { .method = "POST",
+						.path = path,
+						.is_for_note = true };
+	json_t *reply = NULL;
+
+	(void)client_send(client, request, &reply);
+	*status = client->status;
+	return reply;
 }
 
 struct lines {
@@ -313,6 +403,7 @@ struct lines {
 	void *ctx;
 	struct buf rest;    /* not yet a whole line */
 	struct buf refusal; /* the body of an answer other than 2xx */
+	bool has_begun;     /* an answer 2xx is coming */
 	size_t bad;         /* lines that are no JSON */
 	int64_t moved_us;   /* mono: something came */
 	bool stalled;       /* and then nothing for too long */
@@ -341,6 +432,7 @@ static size_t take_lines(char *bytes, size_t size, size_t n, void *ctx)
 	curl_easy_getinfo(l->client->curl, CURLINFO_RESPONSE_CODE, &status);
 	if (status / 100 != 2)
 		return take_reply(bytes, size, n, &l->refusal);
+	l->has_begun = true;
 	buf_add(&l->rest, bytes, size * n);
 	while (at < l->rest.len && (end = memchr(l->rest.ptr + at, '\n', l->rest.len - at))) {
 		size_t len = (size_t)(end - l->rest.ptr) - at;
@@ -365,10 +457,9 @@ static int give_up_stalled(void *ctx, curl_off_t all UNUSED, curl_off_t got UNUS
 }
 
 /* Lines are whole and JSON, the last one too: else somebody cut them short or wrote between. */
-static enum exit_code lines_outcome(const struct lines *l, CURLcode sent)
+static enum exit_code lines_outcome(const struct lines *l, const struct client_tries *tries)
 {
-	enum exit_code code = client_outcome(
-		l->client, l->stalled ? CURLE_OPERATION_TIMEDOUT : sent, buf_slice(&l->refusal));
+	enum exit_code code = client_tries_outcome(tries, buf_slice(&l->refusal));
 
 	if (code || (l->bad == 0 && l->rest.len == 0))
 		return code;
@@ -387,14 +478,12 @@ enum exit_code client_lines(struct client *client, const char *path, line_fn *ea
 }
 
 /* Without a body it is a GET. */
-enum exit_code client_post_lines(struct client *client, const char *path, struct slice body,
-				 line_fn *each, void *ctx)
+static CURLcode transfer_lines(struct lines *l, const char *path, struct slice body)
 {
-	struct lines l = { .client = client, .each = each, .ctx = ctx };
+	struct client *client = l->client;
 	struct curl_slist *headers =
 		client_prepare(client, body.ptr ? "POST" : "GET", path, "application/x-ndjson",
 			       body.ptr ? "application/x-ndjson" : NULL);
-	enum exit_code code;
 	CURLcode sent;
 
 	if (body.ptr) {
@@ -403,18 +492,35 @@ enum exit_code client_post_lines(struct client *client, const char *path, struct
 	}
 	/* It may take any time; a server that says nothing for too long is given up. */
 	curl_easy_setopt(client->curl, CURLOPT_TIMEOUT_MS, 0L);
-	clock_init_system(&l.clock);
-	l.moved_us = clock_mono_us(&l.clock);
+	l->refusal.len = 0;
+	l->moved_us = clock_mono_us(&l->clock);
 	if (client->timeout_us > 0) {
 		curl_easy_setopt(client->curl, CURLOPT_NOPROGRESS, 0L);
 		curl_easy_setopt(client->curl, CURLOPT_XFERINFOFUNCTION, give_up_stalled);
-		curl_easy_setopt(client->curl, CURLOPT_XFERINFODATA, &l);
+		curl_easy_setopt(client->curl, CURLOPT_XFERINFODATA, l);
 	}
 	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_lines);
-	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &l);
+	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, l);
 	sent = curl_easy_perform(client->curl);
-	code = lines_outcome(&l, sent);
 	curl_slist_free_all(headers);
+	return l->stalled ? CURLE_OPERATION_TIMEDOUT : sent;
+}
+
+enum exit_code client_post_lines(struct client *client, const char *path, struct slice body,
+				 line_fn *each, void *ctx)
+{
+	struct client_tries tries = client_tries_begin(client, body.ptr ? CALL_LINES : CALL_READS);
+	struct lines l = { .client = client, .each = each, .ctx = ctx };
+	enum exit_code code;
+	CURLcode sent;
+
+	clock_init_system(&l.clock);
+	do
+		sent = transfer_lines(&l, path, body);
+	while (!l.has_begun && client_tries_again(&tries, sent, buf_slice(&l.refusal)));
+	if (l.has_begun)
+		client_tries_end(&tries, sent, buf_slice(&l.refusal));
+	code = lines_outcome(&l, &tries);
 	buf_free(&l.rest);
 	buf_free(&l.refusal);
 	return code;

@@ -15,12 +15,14 @@
  *
  * Calls answer with an exit code, having said on stderr what went wrong: 3 if no server
  * was reached or none answered in time, 1 if it refused, with its own words.
+ * A request is repeated after a transient failure, as call_retry.h decides.
  */
 #pragma once
 
 #include <curl/curl.h>
 #include <jansson.h>
 
+#include "cli/call_retry.h"
 #include "cli/command.h"
 
 struct client {
@@ -46,6 +48,10 @@ struct client {
 	uint64_t kept_copies, pending_copies; /* that removals left in Kubo */
 	const char *refusal; /* the server's reason for the last call that it has refused */
 	char *resume;        /* the last Pinfold-Resume header of a download; NULL: none */
+	long status;         /* of the last reply; 0: there was none */
+	bool may_be_done;    /* an attempt of the last request may have made its change unseen */
+	bool has_given_up;   /* retries have run out, and no request has succeeded since */
+	bool has_met_rate_limit;
 };
 
 /* Finds server and key; no call is made yet. */
@@ -69,9 +75,32 @@ enum exit_code client_open_store(struct invocation *in, const char *store, struc
 enum exit_code client_call(struct client *client, const char *method, const char *path,
 			   const json_t *body, json_t **reply);
 
-/* The same with a body that is already JSON text. */
-enum exit_code client_call_text(struct client *client, const char *method, const char *path,
-				const char *text, json_t **reply);
+/* The same for a POST that is not CALL_KEYED, which client_call() assumes of every change. */
+enum exit_code client_post(struct client *client, enum call_effect effect, const char *path,
+			   const json_t *body, json_t **reply);
+
+#define CLIENT_ANY_REFUSAL (-1L)
+
+struct client_request {
+	const char *method, *path;
+	const json_t *body;      /* may be NULL */
+	const char *text;        /* instead of `body`, if that is JSON text already */
+	enum call_effect effect; /* ignored for a GET */
+
+	/* The status that means "there is none": the result is EXIT_DONE, without a reply or a message.
+	 * CLIENT_ANY_REFUSAL stands for a missing object, right or route, but not for a failure. */
+	long absent;
+
+	/* The reply only adds a note to the output.  Any refusal means that there is none.  A failure is
+	 * retried briefly, and gets a warning in place of an error. */
+	bool is_for_note;
+};
+
+/* The general form of client_call(). */
+enum exit_code client_send(struct client *client, struct client_request request, json_t **reply);
+
+/* A new idempotency key, in the arena. */
+const char *client_new_key(struct client *client);
 
 /* A GET whose answer, which is not JSON, is appended to `out`. */
 enum exit_code client_get_text(struct client *client, const char *path, struct buf *out);
@@ -91,7 +120,21 @@ void client_report_copies(const struct client *client);
 enum exit_code client_wait(struct client *client, const char *path, int64_t wait_us,
 			   json_t **reply);
 
-/* GET for optional information: the JSON of a 2xx answer, or NULL without any message. */
+/* GET of an object that may not exist.  After 404 the result is EXIT_DONE, and *reply is NULL. */
+enum exit_code client_find(struct client *client, const char *path, json_t **reply) MUST_CHECK;
+
+/* The same if the caller may also lack the right to read it, or the server its route. */
+enum exit_code client_find_if_allowed(struct client *client, const char *path,
+				      json_t **reply) MUST_CHECK;
+
+/* GET for a note, or NULL.  No decision and no exit code may depend on it. */
+json_t *client_get_for_note(struct client *client, const char *path);
+
+/* As client_call(), with a body that is already JSON text. */
+enum exit_code client_call_text(struct client *client, const char *method, const char *path,
+				const char *text, json_t **reply);
+
+/* GET for optional information: the JSON of a 2xx answer, or NULL. */
 json_t *client_try_get(struct client *client, const char *path);
 
 /* The same for a POST without a body.  *status is that of the answer, or 0. */
@@ -105,7 +148,7 @@ enum exit_code client_reach(struct client *client);
 typedef void line_fn(void *ctx, const json_t *line);
 enum exit_code client_lines(struct client *client, const char *path, line_fn *each, void *ctx);
 
-/* The same for the answer to a POST of JSON lines. */
+/* The same for the answer to a POST of JSON lines, which must be as CALL_LINES says. */
 enum exit_code client_post_lines(struct client *client, const char *path, struct slice body,
 				 line_fn *each, void *ctx);
 

@@ -65,6 +65,7 @@ struct invocation { /* one run; lives in `mem` */
 	const struct config_flag *flags; /* of the configuration's options */
 	size_t n_flags;
 	const char *const *env;
+	int64_t wait_until_us; /* of wait_end(), which also ends retries; 0: no wait has begun */
 };
 
 /* The value of an option, the last one if repeated; NULL if it was not given. */

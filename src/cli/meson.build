@@ -18,6 +18,8 @@ cli = declare_dependency(
     'call_retry.c',
     'client.c',
     'client_open.c',
+    'client_pages.c',
+    'client_tries.c',
     'cmd/cluster_check.c',
     'cmd/cmd_access.c',
     'cmd/cmd_admin.c',

@@ -56,6 +56,43 @@ static const struct outcome for_the_command[] = {
 	{ "throttle add", "Throttled prefix {}." },
 };
 
+/* What to do if the outcome is unknown, for the commands that cannot always repeat their request. */
+static const struct outcome if_unknown[] = {
+	{ .words = "pin add", .text = "Check `pinfold pin ls` before you repeat the command." },
+	{ .words = "pin rm", .text = "Check `pinfold pin ls`, or run the command again." },
+	{ .words = "deny add", .text = "Check `pinfold deny ls`, or run the command again." },
+	{ .words = "key create",
+	  .text = "If `pinfold key ls` shows a new key, revoke it. Then run the command again." },
+	{ .words = "key rotate",
+	  .text = "The old secret may now expire after the overlap. Create a new key, or rotate "
+		  "again, which ends the old secret at once." },
+	{ .words = "webhook add",
+	  .text = "If `pinfold webhook ls` shows the webhook, get a secret with `pinfold webhook "
+		  "rotate`." },
+	{ .words = "webhook rotate", .text = "Run the command again to get a secret." },
+	{ .words = "invoice credit",
+	  .text = "Look for the credit note in `pinfold invoice ls` before you repeat the "
+		  "command." },
+	{ .words = "login", .text = "Run the command again. An unused session expires by itself." },
+	{ .words = "console", .text = "Run the command again. An unused link expires by itself." },
+	{ .words = "link", .text = "Run the command again. An unused link expires by itself." },
+	{ .words = "totp enable", .text = "Run the command again." },
+	{ .words = "totp confirm",
+	  .text = "If TOTP is enabled now, its recovery codes are lost. Run `pinfold totp "
+		  "disable` and set it up again." },
+};
+
+void say_outcome_unknown(const struct invocation *in)
+{
+	const char *advice = "Check that before you repeat the command.";
+
+	for (size_t i = 0; i < ARRAY_LEN(if_unknown); i++)
+		if (strcmp(if_unknown[i].words, in->command->words) == 0)
+			advice = if_unknown[i].text;
+	(void)fprintf(stderr, "The outcome is unknown: the server may have made the change. %s\n",
+		      advice);
+}
+
 void say_done(const struct invocation *in, const char *fmt, ...)
 {
 	va_list ap;

@@ -2,8 +2,8 @@
 
 #include <unistd.h>
 
-#include "auth/bytes.h"
 #include "base/clock.h"
+#include "base/rand.h"
 #include "cli/progress.h"
 #include "cli/table.h"
 #include "http_client/transport.h"
@@ -104,8 +104,7 @@ static bool attempt(struct upload_send *s, const char *target, const struct uplo
 
 	s->sent = s->reply.len = 0;
 	progress_start(&t.progress);
-	s->last =
-		(struct call_attempt){ .http = perform(&t, target, key), .has_key = key != NULL };
+	s->last = (struct call_attempt){ .http = perform(&t, target, key), .has_key = key != NULL };
 	if (upload_order_is_first(&s->session->order, s->number))
 		progress_clear(&t.progress);
 	body->rewind(body->ctx);
@@ -156,7 +155,7 @@ bool upload_send(struct upload_send *s, const char *target, const struct upload_
 
 	rand_init_system(&rand);
 	if (!body->one_time && !s->session->refuses_keys)
-		key = hex_random(&rand, 16, s->client->in->mem);
+		key = client_new_key(s->client);
 	s->history.made = 0;
 	while (attempt(s, target, body, key, err)) {
 		const enum upload_next next = upload_retry_decide(&s->history, &s->last);

@@ -70,7 +70,12 @@ static const char *reply_header(CURL *curl, const char *name)
 
 struct http_attempt transport_perform(CURL *curl)
 {
-	struct http_attempt attempt = { .code = curl_easy_perform(curl) };
+	return transport_attempt(curl, curl_easy_perform(curl));
+}
+
+struct http_attempt transport_attempt(CURL *curl, CURLcode code)
+{
+	struct http_attempt attempt = { .code = code };
 	struct clock clock;
 
 	clock_init_system(&clock);

@@ -30,6 +30,9 @@ struct transport_retries {
 /* Performs the transfer of a handle once. */
 struct http_attempt transport_perform(CURL *curl);
 
+/* Describes the handle's last transfer, which has ended with `code`. */
+struct http_attempt transport_attempt(CURL *curl, CURLcode code);
+
 /* Performs a transfer that is safe to repeat, sleeping between attempts.  Returns the last one. */
 struct http_attempt transport_repeat(CURL *curl, const struct transport_retries *retries);
 

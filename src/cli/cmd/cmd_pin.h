@@ -69,8 +69,8 @@ enum exit_code pin_add_stdin(struct invocation *in);
 enum exit_code pin_rm_stdin(struct invocation *in);
 enum exit_code deny_add_stdin(struct invocation *in, const json_t *defaults);
 
-/* When --timeout, counted from now, is over (mono); INT64_MAX without it. */
-int64_t wait_end(const struct invocation *in);
+/* When --timeout, counted from now, is over (mono); INT64_MAX without it.  Retries end then too. */
+int64_t wait_end(struct invocation *in);
 
 /* Microseconds of a clock that never steps. */
 int64_t mono_us(void);

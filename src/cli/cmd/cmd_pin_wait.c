@@ -21,11 +21,12 @@ int64_t mono_us(void)
 	return clock_mono_us(&clock);
 }
 
-int64_t wait_end(const struct invocation *in)
+int64_t wait_end(struct invocation *in)
 {
 	int64_t us = given_duration(in, "timeout", INT64_MAX), now_us = mono_us();
 
-	return us < INT64_MAX - now_us ? now_us + us : INT64_MAX;
+	in->wait_until_us = us < INT64_MAX - now_us ? now_us + us : INT64_MAX;
+	return in->wait_until_us;
 }
 
 /* "ID queued, 0 of 2 copies" */
