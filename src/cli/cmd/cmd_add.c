@@ -177,15 +177,18 @@ static const char *shared_query(const struct adding *a, json_t *options)
 }
 
 /* An earlier server has no such route.  Any other refusal is repeated for the upload itself. */
-static bool ask_for_settings(struct adding *a)
+static enum exit_code ask_for_settings(struct adding *a)
 {
 	CLEANUP(json) json_t *reply = NULL;
+	enum exit_code code = EXIT_DONE;
 
 	if (!is_given(a->in, "car") && (a->replaced || is_given(a->in, "only-hash")))
-		reply = client_try_get(a->client,
-				       arena_printf(a->in->mem, "/v1/add/settings?format=unixfs%s",
-						    a->query));
-	return import_build_options(json_object_get(reply, "import"), "", &a->build);
+		code = client_find_if_allowed(
+			a->client,
+			arena_printf(a->in->mem, "/v1/add/settings?format=unixfs%s", a->query),
+			&reply);
+	a->builds = import_build_options(json_object_get(reply, "import"), "", &a->build);
+	return code;
 }
 
 /* ---- one upload ---- */
@@ -576,7 +579,9 @@ enum exit_code add_version(struct client *client, struct version_upload *version
 	a.version = version;
 	a.replaced = version->previous;
 	a.query = shared_query(&a, version->options);
-	a.builds = ask_for_settings(&a);
+	code = ask_for_settings(&a);
+	if (code)
+		return code;
 	code = upload_each(&a, 1);
 	version->cid = arena_printf(a.in->mem, "%s",
 				    member(a.in->mem, json_array_get(made, 0), "cid", ""));
@@ -608,7 +613,9 @@ enum exit_code cmd_add(struct invocation *in)
 	const bool is_new = owner_is_new(&client, client.owner);
 
 	a.query = shared_query(&a, options);
-	a.builds = ask_for_settings(&a);
+	code = ask_for_settings(&a);
+	if (code)
+		return code;
 	code = upload_each(&a, together);
 	if (!a.replaced && json_array_size(made) == 1 && is_given(in, "create")) {
 		code = pin_replace_settle_race(&client, json_array_get(made, 0));

@@ -148,7 +148,9 @@ enum exit_code cmd_get(struct invocation *in)
 		saving.receiver.total =
 			(uint64_t)json_integer_value(json_object_get(s.stat, "size"));
 	if (car && s.path[strspn(s.path, "/")] == '\0')
-		gaps = unfinished_gaps(&s.client, s.id);
+		code = unfinished_gaps(&s.client, s.id, &gaps);
+	if (code)
+		return code;
 	saving.is_partial = gaps != NULL;
 	progress_start(&saving.receiver.progress);
 	code = save(&saving, &s, type, dest, &saved);
@@ -250,7 +252,7 @@ enum exit_code link_to_download(struct invocation *in)
 		json_object_set_new(body, "format", json_string("car"));
 	if (is_given(in, "ttl"))
 		json_object_set_new(body, "ttl", json_string(given(in, "ttl")));
-	code = client_call(&s.client, "POST", arena_printf(in->mem, "/v1/pins/%s/links", s.id),
+	code = client_post(&s.client, CALL_READS, arena_printf(in->mem, "/v1/pins/%s/links", s.id),
 			   body, &link);
 	return code ? code : link_print(&s.client, link);
 }

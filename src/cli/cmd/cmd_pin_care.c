@@ -232,33 +232,26 @@ static bool is_checked_since_creation(const json_t *pin, size_t i)
 	return member_is(scrub, "result", "intact") && strcmp(checked, created) >= 0;
 }
 
-/* False if there is nothing to check: the copies were read before they counted, or the usual wait has
- * a failure or a timeout to report. */
-static bool await_only_copy(struct client *client, const char *path, int64_t until_us)
+/* *needs_check stays false if the copies were read before they counted, or the usual wait has a failure
+ * or a timeout to report. */
+static enum exit_code await_only_copy(struct client *client, const char *path, int64_t until_us,
+				      bool *needs_check)
 {
 	for (unsigned polls = 0; mono_us() < until_us; polls++) {
-		CLEANUP(json) json_t *pin = client_try_get(client, path);
+		CLEANUP(json) json_t *pin = NULL;
+		const enum exit_code code = client_find_if_allowed(client, path, &pin);
 		size_t last;
 
-		if (count_held(pin, &last) > 0)
-			return count_held(pin, &last) == 1 && !is_checked_since_creation(pin, last);
+		if (count_held(pin, &last) > 0) {
+			*needs_check = count_held(pin, &last) == 1 &&
+				       !is_checked_since_creation(pin, last);
+			return EXIT_DONE;
+		}
 		if (!member_is(pin, "status", "queued") && !member_is(pin, "status", "pinning"))
-			return false;
+			return code;
 		pause_poll(polls);
 	}
-	return false;
-}
-
-/* NULL if the server refuses it. */
-static json_t *order_check(struct client *client, const char *path, int64_t until_us, long *status)
-{
-	const char *target = arena_printf(client->in->mem, "%s/verify", path);
-	json_t *order;
-
-	while (!(order = client_try_post(client, target, status)) && *status == 429 &&
-	       mono_us() < until_us)
-		poll(NULL, 0, POLL_MS);
-	return order;
+	return EXIT_DONE;
 }
 
 static enum exit_code judge_upload(struct arena *mem, const json_t *order, size_t i,
@@ -288,18 +281,25 @@ enum exit_code pin_await_upload_check(struct client *client, const char *id, int
 {
 	const char *path = arena_printf(client->in->mem, "/v1/pins/%s", id);
 	CLEANUP(json) json_t *order = NULL, *pin = NULL;
-	enum exit_code code;
-	long status;
+	bool needs_check = false;
+	enum exit_code code = await_only_copy(client, path, until_us, &needs_check);
 	size_t i;
 
-	if (!await_only_copy(client, path, until_us))
-		return EXIT_DONE;
-	order = order_check(client, path, until_us, &status);
+	if (code || !needs_check)
+		return code;
+	code = client_send(
+		client,
+		(struct client_request){ .method = "POST",
+					 .path = arena_printf(client->in->mem, "%s/verify", path),
+					 .absent = CLIENT_ANY_REFUSAL },
+		&order);
+	if (code)
+		return code;
 	if (!order) {
 		(void)fprintf(stderr,
 			      "warning: The uploaded copy of %s is not checked: the server did not "
 			      "accept the order (HTTP %ld).\n",
-			      id, status);
+			      id, client->status);
 		return EXIT_DONE;
 	}
 	if (count_held(json_object_get(order, "pin"), &i) != 1)

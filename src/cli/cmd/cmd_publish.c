@@ -117,7 +117,7 @@ static void print_warnings(const struct publish *p)
 		     *version = version_of(p->after, text_of(p, p->after, "cid"));
 
 	if (is(site, "hidden_by", "ban")) {
-		CLEANUP(json) json_t *settings = client_try_get(p->client, "/v1/gateway");
+		CLEANUP(json) json_t *settings = client_get_for_note(p->client, "/v1/gateway");
 
 		gateway_ban_report(p->in, settings);
 	}
@@ -199,8 +199,12 @@ static enum exit_code await_switch(struct publish *p, const char *cid)
 			pin_warn_if_unplaceable(p->client, text_of(p, version, "id"));
 		if (is(version, "status", "failed") || mono_us() >= until_us)
 			return give_up(p, version);
-		pin = client_try_get(p->client, arena_printf(p->in->mem, "/v1/pins/%s?wait=1s",
-							     text_of(p, version, "id")));
+		code = client_find(p->client,
+				   arena_printf(p->in->mem, "/v1/pins/%s?wait=1s",
+						text_of(p, version, "id")),
+				   &pin);
+		if (code)
+			return code;
 		if (pin && !is(pin, "status", "pinned"))
 			pin_show_progress(pin, shown);
 		json_decref(shown);
@@ -272,8 +276,14 @@ static enum exit_code publish_content(struct publish *p)
 	} else {
 		code = upload(p, S_ISDIR(file.st_mode), &made);
 	}
-	if (!code)
-		code = await_switch(p, made.cid);
+	if (code)
+		return code;
+	code = await_switch(p, made.cid);
+	if (code && p->client->status / 100 != 2)
+		(void)fprintf(stderr,
+			      "The server has accepted the version, but it is unknown whether the "
+			      "address has switched. Check `pinfold follow ls %s`.\n",
+			      p->label.text);
 	if (code)
 		return code;
 	if (!S_ISDIR(file.st_mode))
@@ -348,7 +358,9 @@ static enum exit_code change_site(struct publish *p)
 	enum exit_code code;
 
 	p->follow_path = arena_printf(p->in->mem, "/v1/follows/%s", p->label.text);
-	p->before = client_try_get(p->client, p->follow_path);
+	code = client_find_if_allowed(p->client, p->follow_path, &p->before);
+	if (code)
+		return code;
 	if (of_site(p->before, "serial"))
 		json_object_set_new(p->body, "base", json_deep_copy(of_site(p->before, "serial")));
 	if (is_given(p->in, "rollback"))

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/counted.h"
+#include "cli/client_pages.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
@@ -56,42 +57,56 @@ static int64_t earlier(int64_t us, const json_t *object, const char *name)
 }
 
 /* An owner has no time of creation, so its settings and keys stand for that. */
-static int64_t first_trace(struct client *client, struct arena *mem)
+static enum exit_code first_trace(struct client *client, struct arena *mem, int64_t *since)
 {
-	CLEANUP(json)
-	json_t *owner = client_try_get(client, arena_printf(mem, "/v1/owners/%s",
-							    client_escape(client, client->owner)));
-	CLEANUP(json) json_t *page = client_try_get(client, "/v1/keys?limit=1000");
-	const json_t *keys = json_object_get(page, "keys");
-	int64_t since = earlier(INT64_MAX, owner, "updated");
+	CLEANUP(pages) struct pages pages = { .client = client, .path = "/v1/keys?limit=1000" };
+	CLEANUP(json) json_t *owner = NULL;
+	const enum exit_code code = client_find(
+		client, arena_printf(mem, "/v1/owners/%s", client_escape(client, client->owner)),
+		&owner);
 
-	for (size_t i = 0; i < json_array_size(keys); i++)
-		since = earlier(since, json_array_get(keys, i), "created");
-	return since;
+	*since = earlier(INT64_MAX, owner, "updated");
+	while (!code && pages_next(&pages)) {
+		const json_t *keys = json_object_get(pages.page, "keys");
+
+		for (size_t i = 0; i < json_array_size(keys); i++)
+			*since = earlier(*since, json_array_get(keys, i), "created");
+	}
+	return code ? code : pages.code;
 }
 
-static bool lists_a_pin(struct client *client, const char *path)
+static enum exit_code lists_a_pin(struct client *client, const char *path, bool *out)
 {
-	CLEANUP(json) json_t *page = client_try_get(client, path);
+	CLEANUP(pages) struct pages pages = { .client = client, .path = path };
 
-	return json_array_size(json_object_get(page, "pins")) > 0;
+	while (!*out && pages_next(&pages))
+		*out = json_array_size(json_object_get(pages.page, "pins")) > 0;
+	return pages.code;
 }
 
-static bool owner_existed(struct hand_back *h, const struct ulid *former, struct arena *mem)
+static enum exit_code owner_existed(struct hand_back *h, const struct ulid *former,
+				    struct arena *mem, bool *out)
 {
 	struct client *client = &h->client;
 	const json_t *known = json_object_get(h->owner_since, client->owner);
-	int64_t since = known ? json_integer_value(known) : first_trace(client, mem);
+	int64_t since = json_integer_value(known);
+	enum exit_code code = known ? EXIT_DONE : first_trace(client, mem, &since);
 	char time[TIME_TEXT_MAX], id[ULID_TEXT_MAX];
 
 	time_text_ms(ulid_us(former) + US_PER_MS, time);
 	ulid_text(former, id);
-	if (since > ulid_us(former) &&
-	    (lists_a_pin(client, arena_printf(mem, "/v1/pins?limit=1&before=%s", time)) ||
-	     lists_a_pin(client, arena_printf(mem, "/v1/removed?id=%s", id))))
+	*out = since <= ulid_us(former);
+	if (!code)
+		code = lists_a_pin(client, arena_printf(mem, "/v1/pins?limit=1&before=%s", time),
+				   out);
+	if (!code)
+		code = lists_a_pin(client, arena_printf(mem, "/v1/removed?id=%s", id), out);
+	if (code)
+		return code;
+	if (*out && since > ulid_us(former))
 		since = ulid_us(former);
 	json_object_set_new(h->owner_since, client->owner, json_integer(since));
-	return since <= ulid_us(former);
+	return EXIT_DONE;
 }
 
 /* ---- making the pins ---- */
@@ -101,17 +116,20 @@ static enum exit_code find_successor(struct client *client, const json_t *entry,
 				     const char *former_id, json_t **out)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CLEANUP(json) json_t *page = NULL;
-	const enum exit_code code = client_call(client, "GET",
-						arena_printf(mem, "/v1/pins?limit=1000&cid=%s",
-							     member(mem, entry, "cid", "")),
-						NULL, &page);
-	const json_t *pins = json_object_get(page, "pins");
+	CLEANUP(pages)
+	struct pages pages = { .client = client,
+			       .path = arena_printf(mem, "/v1/pins?limit=1000&cid=%s",
+						    member(mem, entry, "cid", "")) };
 
-	for (size_t i = 0; !*out && i < json_array_size(pins); i++)
-		if (is(json_object_get(json_array_get(pins, i), "meta"), META_FORMER_ID, former_id))
-			*out = json_incref(json_array_get(pins, i));
-	return code;
+	while (!*out && pages_next(&pages)) {
+		const json_t *pins = json_object_get(pages.page, "pins");
+
+		for (size_t i = 0; !*out && i < json_array_size(pins); i++)
+			if (is(json_object_get(json_array_get(pins, i), "meta"), META_FORMER_ID,
+			       former_id))
+				*out = json_incref(json_array_get(pins, i));
+	}
+	return pages.code;
 }
 
 static enum exit_code create_pin(struct client *client, const json_t *entry, const char *former_id,
@@ -129,17 +147,24 @@ static enum exit_code create_pin(struct client *client, const json_t *entry, con
 	return client_call(client, "POST", "/v1/pins", body, out);
 }
 
-/* Why the entry stays, or NULL.  The client acts for the former owner. */
-static const char *obstacle(struct hand_back *h, const char *former_id, struct arena *mem)
+/* Sets *why if the entry must stay.  The client acts for the former owner. */
+static enum exit_code find_obstacle(struct hand_back *h, const char *former_id, struct arena *mem,
+				    const char **why)
 {
+	enum exit_code code;
 	struct ulid former;
+	bool existed;
 
-	if (!h->client.owner || !ulid_parse(slice_str(former_id), &former, &(struct err){ 0 }))
-		return "its former owner is not known";
-	if (owner_existed(h, &former, mem))
-		return NULL;
-	return owner_is_new(&h->client, h->client.owner) ? "the owner does not exist"
-							 : "the owner is newer than the pin";
+	if (!h->client.owner || !ulid_parse(slice_str(former_id), &former, &(struct err){ 0 })) {
+		*why = "its former owner is not known";
+		return EXIT_DONE;
+	}
+	code = owner_existed(h, &former, mem, &existed);
+	if (!code && !existed)
+		*why = owner_is_new(&h->client, h->client.owner)
+			       ? "the owner does not exist"
+			       : "the owner is newer than the pin";
+	return code;
 }
 
 static enum exit_code offer(struct hand_back *h, const json_t *entry, json_t *row)
@@ -147,19 +172,21 @@ static enum exit_code offer(struct hand_back *h, const json_t *entry, json_t *ro
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(json) json_t *pin = NULL;
 	const char *former_id = member(mem, json_object_get(entry, "meta"), META_FORMER_ID, ""),
-		   *why;
-	enum exit_code code;
+		   *why = NULL;
+	enum exit_code code = EXIT_DONE;
 
 	h->client.owner = json_string_value(json_object_get(row, "owner"));
-	why = json_is_true(json_object_get(json_object_get(entry, "entry"), "denied"))
-		      ? "it is on the deny list"
-		      : obstacle(h, former_id, mem);
+	h->client.refusal = "the server did not answer";
+	if (json_is_true(json_object_get(json_object_get(entry, "entry"), "denied")))
+		why = "it is on the deny list";
+	else
+		code = find_obstacle(h, former_id, mem, &why);
 	if (why) {
 		keep(h, row, why);
 		return EXIT_DONE;
 	}
-	h->client.refusal = "the server did not answer";
-	code = find_successor(&h->client, entry, former_id, &pin);
+	if (!code)
+		code = find_successor(&h->client, entry, former_id, &pin);
 	if (!code && !pin && !is_given(h->client.in, "dry-run"))
 		code = create_pin(&h->client, entry, former_id, &pin);
 	if (code)

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "cli/ask.h"
+#include "cli/client_pages.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_ref.h"
 #include "cli/commands.h"
@@ -236,16 +237,17 @@ static enum exit_code go_back(struct restore *r, const json_t *pin, const json_t
 	return code;
 }
 
-/* The live pin with this id if it keeps older content, or NULL. */
-static json_t *waiting_pin(struct client *client, const char *id)
+/* *out is the live pin with this id if it keeps older content, and otherwise NULL. */
+static enum exit_code waiting_pin(struct client *client, const char *id, json_t **out)
 {
-	json_t *pin = client_try_get(client, arena_printf(client->in->mem, "/v1/pins/%s",
-							  client_escape(client, id)));
+	const enum exit_code code =
+		client_find(client,
+			    arena_printf(client->in->mem, "/v1/pins/%s", client_escape(client, id)),
+			    out);
 
-	if (json_object_get(pin, "kept"))
-		return pin;
-	json_decref(pin);
-	return NULL;
+	if (!json_object_get(*out, "kept"))
+		json_decref(TAKE(*out));
+	return code;
 }
 
 /* A replacement whose content never arrived does not hide the pin that it has replaced. */
@@ -279,21 +281,21 @@ static const char *ref_query(struct client *client, const char *ref)
 	return arena_printf(mem, "&name=%s", client_escape(client, ref));
 }
 
-/* The live pin that `ref` names, if it keeps older content. */
-static json_t *waiting_pin_named(struct client *client, const char *ref)
+/* The same for the only live pin that `ref` names.  A search may return an empty page before a match. */
+static enum exit_code waiting_pin_named(struct client *client, const char *ref, json_t **out)
 {
 	struct arena *mem = client->in->mem;
-	CLEANUP(json) json_t *page = NULL;
-	const json_t *pins;
+	CLEANUP(pages) struct pages pages = { .client = client };
+	CLEANUP(json) json_t *pins = json_array();
 
 	if (pin_ref_is_id(ref))
-		return waiting_pin(client, ref);
-	page = client_try_get(client,
-			      arena_printf(mem, "/v1/pins?limit=2%s", ref_query(client, ref)));
-	pins = json_object_get(page, "pins");
-	if (json_array_size(pins) != 1)
-		return NULL;
-	return waiting_pin(client, member(mem, json_array_get(pins, 0), "id", ""));
+		return waiting_pin(client, ref, out);
+	pages.path = arena_printf(mem, "/v1/pins?limit=2%s", ref_query(client, ref));
+	while (json_array_size(pins) < 2 && pages_next(&pages))
+		json_array_extend(pins, json_object_get(pages.page, "pins"));
+	if (pages.code || json_array_size(pins) != 1)
+		return pages.code;
+	return waiting_pin(client, member(mem, json_array_get(pins, 0), "id", ""), out);
 }
 
 /* Follows the replacements of a removed pin.  *live stays NULL if the last of them has ended too. */
@@ -306,8 +308,8 @@ static enum exit_code find_successor(struct client *client, const json_t *record
 	while (id && !code) {
 		CLEANUP(json) json_t *next = NULL;
 
-		*live = client_try_get(client, arena_printf(mem, "/v1/pins/%s", id));
-		if (*live)
+		code = client_find(client, arena_printf(mem, "/v1/pins/%s", id), live);
+		if (code || *live)
 			break;
 		code = each_removed(client, ref_query(client, id), keep_last, &next);
 		id = member(mem, next, "replaced_by", member(mem, next, "restored_as", NULL));
@@ -322,14 +324,16 @@ static enum exit_code replace_successor(struct restore *r, const json_t *record,
 	const char *restored = member(mem, record, "restored_as", NULL);
 	const char *id = member(mem, successor, "id", "");
 	CLEANUP(json) json_t *live = NULL;
-	enum exit_code code;
+	enum exit_code code = EXIT_DONE;
 
 	if (json_equal(json_object_get(successor, "cid"), json_object_get(record, "cid"))) {
 		r->existed++;
 		return EXIT_DONE;
 	}
 	if (restored)
-		live = client_try_get(&r->client, arena_printf(mem, "/v1/pins/%s", restored));
+		code = client_find(&r->client, arena_printf(mem, "/v1/pins/%s", restored), &live);
+	if (code)
+		return code;
 	if (live) {
 		(void)fprintf(stderr,
 			      "pinfold: The old version is pinned again already, as %s. Remove its "
@@ -371,10 +375,12 @@ static enum exit_code restore_record(struct restore *r, json_t *record)
 static enum exit_code restore_ref(struct restore *r, const char *ref)
 {
 	struct arena *mem = r->client.in->mem;
-	CLEANUP(json) json_t *waiting = waiting_pin_named(&r->client, ref);
+	CLEANUP(json) json_t *waiting = NULL;
 	CLEANUP(json) json_t *record = NULL;
-	enum exit_code code;
+	enum exit_code code = waiting_pin_named(&r->client, ref, &waiting);
 
+	if (code)
+		return code;
 	if (waiting)
 		return go_back(r, waiting, json_object_get(waiting, "kept"));
 	code = each_removed(&r->client, ref_query(&r->client, ref), keep_last, &record);
@@ -388,7 +394,9 @@ static enum exit_code restore_ref(struct restore *r, const char *ref)
 		return EXIT_FAILED;
 	}
 	if (json_object_get(record, "replaced_by"))
-		waiting = waiting_pin(&r->client, member(mem, record, "replaced_by", ""));
+		code = waiting_pin(&r->client, member(mem, record, "replaced_by", ""), &waiting);
+	if (code)
+		return code;
 	if (json_equal(json_object_get(json_object_get(waiting, "kept"), "id"),
 		       json_object_get(record, "id")))
 		return go_back(r, waiting, json_object_get(waiting, "kept"));

@@ -1,5 +1,6 @@
 #include "cli/cmd/pin_replace.h"
 
+#include "cli/client_pages.h"
 #include "cli/cmd/pin_ref.h"
 #include "cli/table.h"
 #include "model/ulid.h"
@@ -33,24 +34,27 @@ enum exit_code pin_replace_find(struct client *client, const char *what, const c
 	return EXIT_FAILED;
 }
 
-/* A new array of other pins with the same name.  It searches one page, and ignores a failure. */
-static json_t *namesakes(struct client *client, const json_t *pin)
+/* Appends the other pins with the same name.  For a note it searches only one page. */
+static enum exit_code find_namesakes(struct client *client, const json_t *pin, bool is_for_note,
+				     json_t *others)
 {
 	struct arena *mem = client->in->mem;
 	const char *name = member(mem, pin, "name", "");
-	CLEANUP(json) json_t *page = NULL;
-	json_t *others = json_array(), *other;
+	CLEANUP(pages) struct pages pages = { .client = client, .is_for_note = is_for_note };
+	json_t *other;
 	size_t i;
 
-	if (*name)
-		page = client_try_get(client, arena_printf(mem, "/v1/pins?limit=10&name=%s",
-							   client_escape(client, name)));
-	json_array_foreach(json_object_get(page, "pins"), i, other)
-	{
-		if (!json_equal(json_object_get(other, "id"), json_object_get(pin, "id")))
-			json_array_append(others, other);
+	pages.path = arena_printf(mem, "/v1/pins?limit=10&name=%s", client_escape(client, name));
+	while (*name && pages_next(&pages)) {
+		json_array_foreach(json_object_get(pages.page, "pins"), i, other)
+		{
+			if (!json_equal(json_object_get(other, "id"), json_object_get(pin, "id")))
+				json_array_append(others, other);
+		}
+		if (is_for_note)
+			break;
 	}
-	return others;
+	return pages.code;
 }
 
 void pin_replace_note_shared_name(struct client *client, const json_t *pins)
@@ -58,10 +62,12 @@ void pin_replace_note_shared_name(struct client *client, const json_t *pins)
 	struct arena *mem = client->in->mem;
 
 	for (size_t i = 0; i < json_array_size(pins) && i < NAMES_CHECKED; i++) {
-		CLEANUP(json)
-		json_t *others = namesakes(client, json_array_get(pins, i));
-		const json_t *other = json_array_get(others, 0);
+		CLEANUP(json) json_t *others = json_array();
+		const json_t *other;
 
+		if (find_namesakes(client, json_array_get(pins, i), true, others) != EXIT_DONE)
+			return;
+		other = json_array_get(others, 0);
 		if (!other)
 			continue;
 		(void)fprintf(stderr,
@@ -77,18 +83,23 @@ void pin_replace_note_shared_name(struct client *client, const json_t *pins)
 static enum exit_code remove_loser(struct client *client, const char *id)
 {
 	const char *path = arena_printf(client->in->mem, "/v1/pins/%s", id);
-	const enum exit_code code = client_call(client, "DELETE", path, NULL, NULL);
-	CLEANUP(json) json_t *left = code == EXIT_FAILED ? client_try_get(client, path) : NULL;
 
-	return code == EXIT_FAILED && !left ? EXIT_DONE : code;
+	return client_send(
+		client, (struct client_request){ .method = "DELETE", .path = path, .absent = 404 },
+		NULL);
 }
 
 enum exit_code pin_replace_settle_race(struct client *client, const json_t *pin)
 {
-	CLEANUP(json) json_t *others = namesakes(client, pin);
+	CLEANUP(json) json_t *others = json_array();
 	const char *own = member(client->in->mem, pin, "id", "");
-	enum exit_code code = EXIT_DONE;
+	enum exit_code code = find_namesakes(client, pin, false, others);
 
+	if (code)
+		(void)fprintf(stderr,
+			      "Pin %s was created, but it is unknown whether another pin got its "
+			      "name meanwhile.\n",
+			      own);
 	for (size_t i = 0; !code && i < json_array_size(others); i++) {
 		const char *other = member(client->in->mem, json_array_get(others, i), "id", "");
 

@@ -44,22 +44,22 @@ static void print_amounts(const json_t *unfinished, const json_t *report, struct
 		       size_text(number(unfinished, "min_size"), mem));
 }
 
-static json_t *search(struct client *client, const char *id)
+static const char *search_path(struct client *client, const char *id)
 {
-	return client_try_get(client, arena_printf(client->in->mem, "/v1/pins/%s/missing", id));
+	return arena_printf(client->in->mem, "/v1/pins/%s/missing", id);
 }
 
-json_t *unfinished_gaps(struct client *client, const char *id)
+enum exit_code unfinished_gaps(struct client *client, const char *id, json_t **gaps)
 {
-	CLEANUP(json)
-	json_t *pin = client_try_get(client, arena_printf(client->in->mem, "/v1/pins/%s", id));
-	CLEANUP(json) json_t *report = NULL;
+	CLEANUP(json) json_t *pin = NULL, *report = NULL;
+	enum exit_code code =
+		client_find(client, arena_printf(client->in->mem, "/v1/pins/%s", id), &pin);
 
 	if (json_object_get(pin, "unfinished"))
-		report = search(client, id);
-	if (is_set(report, "complete") && json_array_size(json_object_get(report, "missing")) == 0)
-		return NULL;
-	return TAKE(report);
+		code = client_find_if_allowed(client, search_path(client, id), &report);
+	if (!is_set(report, "complete") || json_array_size(json_object_get(report, "missing")) > 0)
+		*gaps = TAKE(report);
+	return code;
 }
 
 size_t unfinished_print_missing(const json_t *report, FILE *out, struct arena *mem)
@@ -92,7 +92,7 @@ void unfinished_print(struct client *client, const json_t *pin)
 		return;
 	}
 	if (is_set(unfinished, "attempt_failed") || is_set(pin, "lost"))
-		report = search(client, id);
+		report = client_get_for_note(client, search_path(client, id));
 	if (is_set(unfinished, "attempt_failed") || number(unfinished, "arrived_bytes") > 0) {
 		print_amounts(unfinished, report, mem);
 		puts(unfinished_lines(pin, mem));

@@ -62,7 +62,8 @@ static json_int_t number(const json_t *object, const char *name)
 void pin_warn_if_unplaceable(struct client *client, const char *id)
 {
 	struct arena *mem = client->in->mem;
-	CLEANUP(json) json_t *pin = client_try_get(client, arena_printf(mem, "/v1/pins/%s", id));
+	CLEANUP(json)
+	json_t *pin = client_get_for_note(client, arena_printf(mem, "/v1/pins/%s", id));
 	const json_t *replicas = json_object_get(pin, "replicas"), *peer;
 	const char *reasons = "";
 	size_t i;
@@ -100,7 +101,7 @@ static enum exit_code wait_for_pin(struct client *client, const char *path, int6
 						  &pin);
 		const char *status = json_string_value(json_object_get(pin, "status"));
 
-		if (code == EXIT_UNREACHABLE)
+		if (code && client->status != 404)
 			return code;
 		/* An error here means that the pin was removed or has expired. */
 		*out = !status || strcmp(status, "failed") == 0 ? FAILED

@@ -2,26 +2,20 @@
 
 #include <string.h>
 
+#include "cli/client_pages.h"
 #include "cli/table.h"
 
 /* All follows of an owner; empty if they cannot be read. */
 static json_t *follows_of(struct client *client, const char *owner)
 {
-	struct arena *mem = client->in->mem;
+	CLEANUP(pages)
+	struct pages pages = { .client = client, .path = "/v1/follows", .is_for_note = true };
 	const char *own = client->owner;
 	json_t *follows = json_array();
 
 	client->owner = owner ? owner : own;
-	for (const char *cursor = ""; cursor;) {
-		CLEANUP(json)
-		json_t *page =
-			client_try_get(client, arena_printf(mem, "/v1/follows%s%s",
-							    *cursor ? "?cursor=" : "", cursor));
-
-		if (page)
-			json_array_extend(follows, json_object_get(page, "follows"));
-		cursor = member(mem, page, "next", NULL);
-	}
+	while (pages_next(&pages))
+		json_array_extend(follows, json_object_get(pages.page, "follows"));
 	client->owner = own;
 	return follows;
 }
@@ -115,7 +109,7 @@ void site_notes_for_name(struct client *client, const json_t *entry)
 		CLEANUP(json) json_t *follow = NULL;
 
 		client->owner = member(mem, json_array_get(follows, i), "owner", own);
-		follow = client_try_get(
+		follow = client_get_for_note(
 			client,
 			arena_printf(mem, "/v1/follows/%s",
 				     client_escape(client, member(mem, json_array_get(follows, i),
