@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/client_pages.h"
 #include "cli/outcome.h"
 #include "config/nearest.h"
 
@@ -95,7 +96,7 @@ void print_object(struct client *client, const json_t *object, const struct colu
 static const char *similar_owner(struct client *client, const char *owner, const char *otherwise)
 {
 	struct arena *mem = client->in->mem;
-	CLEANUP(json) json_t *reply = client_try_get(client, "/v1/owners");
+	CLEANUP(json) json_t *reply = client_get_for_note(client, "/v1/owners");
 	const json_t *owners = json_object_get(reply, "owners");
 	const char **names = arena_new_array(mem, const char *, json_array_size(owners) + 1), *near;
 
@@ -134,25 +135,18 @@ enum exit_code print_prepared_pages(struct client *client, const char *path, con
 				    const struct column *columns, size_t n,
 				    page_prepare_fn *prepare)
 {
+	CLEANUP(pages) struct pages pages = { .client = client, .path = path };
 	struct arena *mem = client->in->mem;
-	const char *cursor = "";
 	size_t shown = 0;
 
-	do {
-		CLEANUP(json) json_t *page = NULL;
-		const char *url = *cursor ? arena_printf(mem, "%s%ccursor=%s", path,
-							 strchr(path, '?') ? '&' : '?', cursor)
-					  : path;
-		enum exit_code code = client_call(client, "GET", url, NULL, &page);
-
-		if (code)
-			return code;
+	while (pages_next(&pages)) {
 		if (prepare)
-			prepare(client, page);
-		print_rows(client, json_object_get(page, name), columns, n);
-		shown += json_array_size(json_object_get(page, name));
-		cursor = client_escape(client, member(mem, page, "next", ""));
-	} while (*cursor);
+			prepare(client, pages.page);
+		print_rows(client, json_object_get(pages.page, name), columns, n);
+		shown += json_array_size(json_object_get(pages.page, name));
+	}
+	if (pages.code)
+		return pages.code;
 	if (shown == 0)
 		say_empty(client, arena_printf(mem, "no %s", name));
 	return EXIT_DONE;
@@ -203,8 +197,8 @@ bool owner_is_new(struct client *client, const char *owner)
 	CLEANUP(json) json_t *reply = NULL;
 
 	if (owner)
-		reply = client_try_get(client, arena_printf(client->in->mem, "/v1/owners/%s",
-							    client_escape(client, owner)));
+		reply = client_get_for_note(client, arena_printf(client->in->mem, "/v1/owners/%s",
+								 client_escape(client, owner)));
 	return json_is_true(json_object_get(reply, "unused"));
 }
 

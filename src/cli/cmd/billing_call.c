@@ -1,6 +1,7 @@
 #include "cli/cmd/billing_call.h"
 
 #include "billing/money.h"
+#include "cli/client_pages.h"
 
 static const char *with_query(struct client *client, const char *path, const char *name,
 			      const char *value)
@@ -45,30 +46,41 @@ static void join(json_t **all, json_t *page)
 	}
 }
 
+static enum exit_code join_pages(struct client *client, const struct billing_call *call,
+				 json_t **all)
+{
+	CLEANUP(pages)
+	struct pages pages = { .client = client,
+			       .path = path_of(client, call),
+			       .method = call->method,
+			       .body = call->body };
+
+	while (pages_next(&pages))
+		join(all, pages.page);
+	return pages.code;
+}
+
 enum exit_code billing_call(struct invocation *in, struct billing_call call)
 {
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *reply = NULL;
 	enum exit_code code = client_open(in, &client);
-	const char *path, *cursor = "";
 	bool is_new;
 
 	if (code)
 		return code;
-	path = path_of(&client, &call);
 	is_new = call.creates_owner && owner_is_new(&client, client.owner);
-	do {
-		CLEANUP(json) json_t *page = NULL;
-
-		code = client_call(&client, call.method,
-				   *cursor ? with_query(&client, path, "cursor", cursor) : path,
-				   call.body, &page);
-		if (code)
-			return code;
-		cursor = call.list ? arena_printf(in->mem, "%s", member(in->mem, page, "next", ""))
-				   : "";
-		join(&reply, page);
-	} while (*cursor);
+	if (call.list)
+		code = join_pages(&client, &call, &reply);
+	else
+		code = client_send(&client,
+				   (struct client_request){ .method = call.method,
+							    .path = path_of(&client, &call),
+							    .body = call.body,
+							    .effect = call.effect },
+				   &reply);
+	if (code)
+		return code;
 	if (is_new)
 		say_new_owner(&client, client.owner);
 	return call.show ? call.show(&client, reply) : EXIT_DONE;

@@ -11,6 +11,7 @@ struct billing_call {
 	show_fn *show;      /* may be NULL */
 	const char *list;   /* the member whose pages are joined, or NULL */
 	bool creates_owner;
+	enum call_effect effect; /* of a call without pages */
 };
 
 /* Makes the call, and shows its reply. */

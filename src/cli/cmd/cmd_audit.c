@@ -1,6 +1,7 @@
 /* pinfold audit ls|export|verify|erase. */
 #include <inttypes.h>
 
+#include "cli/client_pages.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 
@@ -68,23 +69,19 @@ typedef void page_fn(struct reading *r, const json_t *records, struct arena *mem
 
 static enum exit_code read_pages(struct reading *r, const char *query, page_fn *each)
 {
-	const char *cursor = "";
+	CLEANUP(pages)
+	struct pages pages = { .client = &r->client,
+			       .path = arena_printf(r->client.in->mem, "/v1/audit%s", query) };
 
-	do {
+	while (pages_next(&pages)) {
 		CLEANUP(arena_free) struct arena *mem = arena_new();
-		CLEANUP(json) json_t *page = NULL;
-		const char *path = arena_printf(mem, "/v1/audit%s%s%s", query,
-						*cursor ? "&cursor=" : "", cursor);
-		enum exit_code code = client_call(&r->client, "GET", path, NULL, &page);
 
-		if (code)
-			return code;
-		each(r, json_object_get(page, "records"), mem);
-		r->n += json_array_size(json_object_get(page, "records"));
-		r->retention_days = json_integer_value(json_object_get(page, "retention_days"));
-		cursor = client_escape(&r->client, member(mem, page, "next", ""));
-	} while (*cursor);
-	return EXIT_DONE;
+		each(r, json_object_get(pages.page, "records"), mem);
+		r->n += json_array_size(json_object_get(pages.page, "records"));
+		r->retention_days =
+			json_integer_value(json_object_get(pages.page, "retention_days"));
+	}
+	return pages.code;
 }
 
 /* ---- ls --------------------------------------------------------------------------------- */
@@ -255,24 +252,20 @@ enum exit_code cmd_audit_verify(struct invocation *in)
 	CLEANUP(json) json_t *total = json_pack("{s[]}", "problems");
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code = client_open(in, &client);
-	const char *since = given(in, "since");
+	CLEANUP(pages)
+	struct pages parts = { .client = &client,
+			       .path = "/v1/audit/verify",
+			       .parameter = "since",
+			       .cursor = given(in, "since") };
 
 	if (code)
 		return code;
 	if (!is_given(in, "request-timeout")) /* a busy hour is checked in one call */
 		client.timeout_us = 0;
-	do {
-		const char *path =
-			arena_printf(in->mem, "/v1/audit/verify%s%s", since ? "?since=" : "",
-				     since ? client_escape(&client, since) : "");
-		CLEANUP(json) json_t *part = NULL;
-
-		code = client_call(&client, "GET", path, NULL, &part);
-		if (code)
-			return code;
-		add_report(total, part);
-		since = member(in->mem, part, "next", NULL);
-	} while (since);
+	while (pages_next(&parts))
+		add_report(total, parts.page);
+	if (parts.code)
+		return parts.code;
 	print_report(&client, total);
 	return json_integer_value(json_object_get(total, "problem_count")) ? EXIT_FAILED
 									   : EXIT_DONE;

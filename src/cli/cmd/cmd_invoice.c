@@ -218,8 +218,8 @@ static enum exit_code show_payment(struct client *client, const json_t *invoice)
 	return code;
 }
 
-static enum exit_code enter(struct invocation *in, const char *path,
-			    enum exit_code (*show)(struct client *, const json_t *))
+static enum exit_code enter(struct invocation *in, const char *path, show_fn *show,
+			    enum call_effect effect)
 {
 	static const struct ask_member members[] = { { "amount", "amount", ASK_TEXT },
 						     { "date", "date", ASK_TEXT },
@@ -230,18 +230,21 @@ static enum exit_code enter(struct invocation *in, const char *path,
 
 	return code ? code
 		    : billing_call(in, (struct billing_call){
-					       "POST", path,
-					       json_object_size(body) > 0 ? body : NULL, show });
+					       .method = "POST",
+					       .path = path,
+					       .body = json_object_size(body) > 0 ? body : NULL,
+					       .show = show,
+					       .effect = effect });
 }
 
 enum exit_code cmd_invoice_void(struct invocation *in)
 {
-	return enter(in, "/v1/invoices/{}/void", show_invoice);
+	return enter(in, "/v1/invoices/{}/void", show_invoice, CALL_KEYED);
 }
 
 enum exit_code cmd_invoice_mark_paid(struct invocation *in)
 {
-	return enter(in, "/v1/invoices/{}/mark-paid", show_payment);
+	return enter(in, "/v1/invoices/{}/mark-paid", show_payment, CALL_KEYED);
 }
 
 static enum exit_code show_credit(struct client *client, const json_t *note)
@@ -259,17 +262,17 @@ static enum exit_code show_credit(struct client *client, const json_t *note)
 
 enum exit_code cmd_invoice_credit(struct invocation *in)
 {
-	return enter(in, "/v1/invoices/{}/credit", show_credit);
+	return enter(in, "/v1/invoices/{}/credit", show_credit, CALL_ONCE);
 }
 
 enum exit_code cmd_invoice_write_off(struct invocation *in)
 {
-	return enter(in, "/v1/invoices/{}/write-off", show_invoice);
+	return enter(in, "/v1/invoices/{}/write-off", show_invoice, CALL_KEYED);
 }
 
 enum exit_code cmd_invoice_undo(struct invocation *in)
 {
-	return enter(in, "/v1/invoices/{}/undo", show_invoice);
+	return enter(in, "/v1/invoices/{}/undo", show_invoice, CALL_KEYED);
 }
 
 static bool is_phase(const json_t *state, const char *name)

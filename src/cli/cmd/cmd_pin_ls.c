@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "cli/client.h"
+#include "cli/client_pages.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_contains.h"
 #include "cli/cmd/pin_kept.h"
@@ -81,45 +82,38 @@ enum exit_code pin_each_page(struct client *client, size_t first_arg, pin_page_f
 enum exit_code pin_pages_at(struct client *client, const char *path, const char *query,
 			    pin_page_fn *each, void *ctx)
 {
-	struct arena *mem = client->in->mem;
-	const char *cursor = "";
+	CLEANUP(pages)
+	struct pages pages = { .client = client,
+			       .path = arena_printf(client->in->mem, "%s?limit=%d%s", path,
+						    PAGE_MAX, query) };
 	enum exit_code code = EXIT_DONE;
 
-	while (cursor && !code) {
-		CLEANUP(json) json_t *page = NULL;
-		const char *next;
-
-		code = client_call(client, "GET",
-				   arena_printf(mem, "%s?limit=%d%s%s", path, PAGE_MAX, query,
-						cursor),
-				   NULL, &page);
-		if (code)
-			return code;
-		kept_check_support(query, page);
-		code = each(ctx, kept_with_pins(page));
-		next = member(mem, page, "next", NULL);
-		cursor = next ? arena_printf(mem, "&cursor=%s", client_escape(client, next)) : NULL;
+	while (!code && pages_next(&pages)) {
+		kept_check_support(query, pages.page);
+		code = each(ctx, kept_with_pins(pages.page));
 	}
-	return code;
+	return code ? code : pages.code;
 }
 
 static enum exit_code list_pages(struct client *client, size_t left, uint64_t *unsearched)
 {
 	struct invocation *in = client->in;
-	const char *query = pin_list_query(client, 0), *cursor = "";
+	const char *query = pin_list_query(client, 0);
+	CLEANUP(pages) struct pages pages = { .client = client };
 	unsigned widths[TABLE_PIECE_LEN] = { 0 };
 	size_t shown = 0;
 
 	while (left > 0) {
-		CLEANUP(json) json_t *page = NULL;
 		size_t limit = left < PAGE_MAX ? left : PAGE_MAX, n;
-		const char *path = arena_printf(in->mem, "/v1/pins?limit=%zu%s%s%s%s", limit, query,
-						kept_query(in), *cursor ? "&cursor=" : "", cursor);
-		enum exit_code code = client_call(client, "GET", path, NULL, &page);
-		json_t *pins = kept_with_pins(page);
+		enum exit_code code;
+		json_t *pins;
 
-		if (!code)
-			code = pin_keep_containing(client, pins, unsearched);
+		pages.path = arena_printf(in->mem, "/v1/pins?limit=%zu%s%s", limit, query,
+					  kept_query(in));
+		if (!pages_next(&pages))
+			return pages.code;
+		pins = kept_with_pins(pages.page);
+		code = pin_keep_containing(client, pins, unsearched);
 		if (code)
 			return code;
 		n = json_array_size(pins);
@@ -129,16 +123,15 @@ static enum exit_code list_pages(struct client *client, size_t left, uint64_t *u
 			(void)fputs("pinfold: The server is too old for --lost.\n", stderr);
 			return EXIT_FAILED;
 		}
-		cursor = client_escape(client, member(in->mem, page, "next", ""));
 		shown += n;
-		if (shown == 0 && !*cursor)
+		if (shown == 0 && pages.has_ended)
 			say_empty(client,
 				  is_given(in, "contains") ||
 						  (*query && strcmp(query, "&all_owners=true") != 0)
 					  ? "no matching pins"
 					  : "no pins");
 		print_pin_page(client, pins, widths);
-		if (!*cursor)
+		if (pages.has_ended)
 			return EXIT_DONE;
 		left -= n < left ? n : left;
 	}

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "cli/ask.h"
+#include "cli/client_pages.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
@@ -132,6 +133,7 @@ static enum exit_code adopt_page(struct adoption *a, const json_t *copies)
 		if (entry)
 			json_object_set(line, "mode",
 					json_object_get(json_array_get(copies, i), "mode"));
+		json_object_set_new(line, "key", json_string(client_new_key(a->client)));
 		json_array_append(a->entries, entry ? entry : json_null());
 		text = json_dumps(line, JSON_COMPACT);
 		buf_printf(&body, "%s\n", text);
@@ -147,27 +149,19 @@ static enum exit_code adopt_page(struct adoption *a, const json_t *copies)
 enum exit_code adopt_held_back(struct client *client)
 {
 	CLEANUP(json) json_t *batch = json_array(), *entries = json_array(), *summary = NULL;
-	struct arena *mem = client->in->mem;
+	CLEANUP(pages)
+	struct pages pages = { .client = client, .path = "/v1/drift/held-back?limit=1000" };
 	struct adoption a = { .client = client, .batch = batch, .entries = entries };
 	enum exit_code code = EXIT_DONE;
-	const char *query = "";
 
 	progress_start(&a.progress);
-	while (query && !code) {
-		CLEANUP(json) json_t *page = NULL;
-		const char *next;
-
-		code = client_call(client, "GET",
-				   arena_printf(mem, "/v1/drift/held-back?limit=1000%s", query),
-				   NULL, &page);
-		if (!code)
-			code = adopt_page(&a, json_object_get(page, "copies"));
+	while (!code && pages_next(&pages)) {
+		code = adopt_page(&a, json_object_get(pages.page, "copies"));
 		if (!code)
 			code = remove_moved(&a);
 		progress_show(&a.progress, a.adopted, a.refused, -1);
-		next = member(mem, page, "next", NULL);
-		query = next ? arena_printf(mem, "&cursor=%s", client_escape(client, next)) : NULL;
 	}
+	code = code ? code : pages.code;
 	progress_clear(&a.progress);
 	buf_free(&a.moved);
 	if (a.left > 0)
@@ -258,12 +252,14 @@ enum exit_code show_paused_billing(struct client *client)
 /* Invoices may have been issued after the backup, so there is no safe default. */
 static enum exit_code ask_for_serial(struct client *client, json_t *body)
 {
-	CLEANUP(json) json_t *open = client_try_get(client, "/v1/billing/open-invoices");
+	CLEANUP(json) json_t *open = NULL;
+	const enum exit_code code =
+		client_find_if_allowed(client, "/v1/billing/open-invoices", &open);
 	const char *known = member(client->in->mem, open, "lowest_last_serial", NULL);
 	char answer[24] = "";
 
 	if (!known)
-		return EXIT_DONE;
+		return code;
 	if (isatty(STDIN_FILENO) && !is_given(client->in, "yes")) {
 		(void)fprintf(stderr,
 			      "The last serial number that was issued (%s, if there was no invoice "

@@ -3,35 +3,31 @@
 #include <inttypes.h>
 
 #include "base/counted.h"
+#include "cli/client_pages.h"
 #include "cli/listing.h"
 #include "cli/progress.h"
 
 #define BLOCKERS_SHOWN 10
 #define PAGES_MAX      100 /* that are read for a number or a few examples */
 
-/* One page, or NULL if the server has none.  *cursor is "" at first, and NULL after the last. */
-static json_t *next_page(struct client *client, const char *peer, const char **cursor)
+static struct pages dependents_of(struct client *client, const char *peer, bool is_for_note)
 {
-	struct arena *mem = client->in->mem;
-	json_t *page =
-		client_try_get(client, arena_printf(mem, "/v1/peers/%s/dependents?limit=1000%s",
-						    client_escape(client, peer), *cursor));
-	const char *next = member(mem, page, "next", NULL);
-
-	*cursor = next ? arena_printf(mem, "&cursor=%s", client_escape(client, next)) : NULL;
-	return page;
+	return (struct pages){ .client = client,
+			       .path = arena_printf(client->in->mem,
+						    "/v1/peers/%s/dependents?limit=1000",
+						    client_escape(client, peer)),
+			       .is_for_note = is_for_note };
 }
 
 void print_drain_blockers(struct client *client, const char *peer)
 {
 	struct arena *mem = client->in->mem;
-	const char *cursor = "";
+	CLEANUP(pages) struct pages pages = dependents_of(client, peer, true);
 	bool too_few = false;
 	unsigned shown = 0;
 
-	for (unsigned pages = 0; cursor && pages < PAGES_MAX && shown < BLOCKERS_SHOWN; pages++) {
-		CLEANUP(json) json_t *page = next_page(client, peer, &cursor);
-		const json_t *pins = json_object_get(page, "pins");
+	for (unsigned n = 0; n < PAGES_MAX && shown < BLOCKERS_SHOWN && pages_next(&pages); n++) {
+		const json_t *pins = json_object_get(pages.page, "pins");
 
 		for (size_t i = 0; i < json_array_size(pins) && shown < BLOCKERS_SHOWN;
 		     i++, shown++) {
@@ -57,14 +53,14 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 						 { "CID", "cid" },
 						 { "NAME", "name" },
 						 { .head = "KEPT", .name = "kept" } };
-	const char *cursor = "";
+	CLEANUP(pages) struct pages pages = dependents_of(client, peer, !list);
 	uint64_t n = 0;
 
-	for (unsigned pages = 0; cursor && (list || pages < PAGES_MAX); pages++) {
-		CLEANUP(json) json_t *page = next_page(client, peer, &cursor), *last = json_array();
-		json_t *pins = json_object_get(page, "pins");
+	for (unsigned read = 0; !pages.has_ended && (list || read < PAGES_MAX); read++) {
+		CLEANUP(json) json_t *last = json_array();
+		json_t *pins;
 
-		if (!page) {
+		if (!pages_next(&pages) || !pages.page) {
 			(void)fprintf(
 				stderr,
 				"pinfold: The last copies of node %s cannot be listed: the node is "
@@ -72,6 +68,7 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 				peer);
 			return EXIT_FAILED;
 		}
+		pins = json_object_get(pages.page, "pins");
 		for (size_t i = 0; i < json_array_size(pins); i++)
 			if (json_is_true(json_object_get(json_array_get(pins, i), "last_copy")))
 				json_array_append(last, json_array_get(pins, i));
@@ -80,9 +77,9 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 			print_rows(client, last, columns, ARRAY_LEN(columns));
 	}
 	(void)fflush(stdout);
-	(void)fprintf(stderr, "Node %s has the last copy of %s%s.", peer, cursor ? "at least " : "",
-		      counted(n, "pin").text);
-	if (!list && (n > 0 || cursor))
+	(void)fprintf(stderr, "Node %s has the last copy of %s%s.", peer,
+		      pages.has_ended ? "" : "at least ", counted(n, "pin").text);
+	if (!list && (n > 0 || !pages.has_ended))
 		(void)fputs(" They fail unless an off-site copy or somebody else provides their "
 			    "content. List them with `pinfold pin ls --lost --all-owners`.",
 			    stderr);

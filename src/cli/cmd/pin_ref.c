@@ -1,5 +1,6 @@
 #include "cli/cmd/pin_ref.h"
 
+#include "cli/client_pages.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_kept.h"
 #include "cli/table.h"
@@ -42,23 +43,13 @@ static bool can_be_name(const char *text)
 /* A page may be empty and still have a successor. */
 enum exit_code pin_ref_list_named(struct client *client, const char *name, json_t *found)
 {
-	struct arena *mem = client->in->mem;
-	const char *cursor = "";
+	const char *path = arena_printf(client->in->mem, "/v1/pins?limit=%d&name=%s", IDS_MAX,
+					client_escape(client, name));
+	CLEANUP(pages) struct pages pages = { .client = client, .path = path };
 
-	do {
-		CLEANUP(json) json_t *page = NULL;
-		enum exit_code code = client_call(client, "GET",
-						  arena_printf(mem, "/v1/pins?limit=%d&name=%s%s%s",
-							       IDS_MAX, client_escape(client, name),
-							       *cursor ? "&cursor=" : "", cursor),
-						  NULL, &page);
-
-		if (code)
-			return code;
-		json_array_extend(found, json_object_get(page, "pins"));
-		cursor = client_escape(client, member(mem, page, "next", ""));
-	} while (*cursor && json_array_size(found) < 2);
-	return EXIT_DONE;
+	while (json_array_size(found) < 2 && pages_next(&pages))
+		json_array_extend(found, json_object_get(pages.page, "pins"));
+	return pages.code;
 }
 
 enum exit_code pin_ref_only_one(struct client *client, const char *ref, const json_t *pins,
@@ -119,26 +110,18 @@ enum exit_code pin_ref_list_cid(struct client *client, const char *cid, json_t *
 	struct arena *mem = client->in->mem;
 	const char *path = arena_printf(mem, "/v1/pins?cid=%s&limit=%d&with_kept=true",
 					client_escape(client, plain_cid(cid, mem)), PAGE_MAX);
-	const char *cursor = "";
+	CLEANUP(pages) struct pages pages = { .client = client, .path = path };
 
-	do {
-		CLEANUP(json) json_t *page = NULL;
-		enum exit_code code = client_call(client, "GET",
-						  arena_printf(mem, "%s%s%s", path,
-							       *cursor ? "&cursor=" : "", cursor),
-						  NULL, &page);
-		json_t *pins = kept_with_pins(page);
+	while (pages_next(&pages)) {
+		json_t *pins = kept_with_pins(pages.page);
 
-		if (code)
-			return code;
 		for (size_t i = 0; i < json_array_size(pins); i++) {
 			json_t *pin = json_array_get(pins, i);
 
 			json_array_append(pin_ref_has_cid(pin, cid, mem) ? exact : other, pin);
 		}
-		cursor = client_escape(client, member(mem, page, "next", ""));
-	} while (*cursor);
-	return EXIT_DONE;
+	}
+	return pages.code;
 }
 
 static void say_other(const char *cid, const json_t *other, struct arena *mem)
@@ -338,11 +321,11 @@ static json_t *pins_of_all_owners(struct client *client, const char *ref)
 	if (pin_ref_is_id(ref))
 		return json_pack(
 			"[o*]",
-			client_try_get(client,
-				       arena_printf(mem, "/v1/pins/%s?all_owners=true", ref)));
-	page = client_try_get(client,
-			      arena_printf(mem, "/v1/pins?all_owners=true&cid=%s&limit=%d",
-					   client_escape(client, plain_cid(ref, mem)), IDS_MAX));
+			client_get_for_note(client,
+					    arena_printf(mem, "/v1/pins/%s?all_owners=true", ref)));
+	page = client_get_for_note(
+		client, arena_printf(mem, "/v1/pins?all_owners=true&cid=%s&limit=%d",
+				     client_escape(client, plain_cid(ref, mem)), IDS_MAX));
 	return json_incref(json_object_get(page, "pins"));
 }
 
@@ -355,7 +338,7 @@ void pin_ref_say_owners(struct client *client, const char *ref)
 
 	if (client->owner || (!pin_ref_is_id(ref) && !is_cid(cid_ref_split(slice_str(ref)).cid)))
 		return;
-	status = client_try_get(client, "/v1/status");
+	status = client_get_for_note(client, "/v1/status");
 	if (strcmp(member(mem, status, "scope", ""), "admin") == 0)
 		pins = pins_of_all_owners(client, ref);
 	for (size_t i = 0; i < json_array_size(pins); i++) {
