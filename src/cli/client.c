@@ -371,31 +371,6 @@ json_t *client_get_for_note(struct client *client, const char *path)
 	return reply;
 }
 
-enum exit_code client_call_text(struct client *client, const char *method, const char *path,
-				const char *text, json_t **reply)
-{
-	return client_send(client,
-			   (struct client_request){ .method = method, .path = path, .text = text },
-			   reply);
-}
-
-json_t *client_try_get(struct client *client, const char *path)
-{
-	return client_get_for_note(client, path);
-}
-
-json_t *client_try_post(struct client *client, const char *path, long *status)
-{
-	const struct client_request request = { .method = "POST",
-						.path = path,
-						.is_for_note = true };
-	json_t *reply = NULL;
-
-	(void)client_send(client, request, &reply);
-	*status = client->status;
-	return reply;
-}
-
 struct lines {
 	struct client *client;
 	struct clock clock;

@@ -130,16 +130,6 @@ enum exit_code client_find_if_allowed(struct client *client, const char *path,
 /* GET for a note, or NULL.  No decision and no exit code may depend on it. */
 json_t *client_get_for_note(struct client *client, const char *path);
 
-/* As client_call(), with a body that is already JSON text. */
-enum exit_code client_call_text(struct client *client, const char *method, const char *path,
-				const char *text, json_t **reply);
-
-/* GET for optional information: the JSON of a 2xx answer, or NULL. */
-json_t *client_try_get(struct client *client, const char *path);
-
-/* The same for a POST without a body.  *status is that of the answer, or 0. */
-json_t *client_try_post(struct client *client, const char *path, long *status);
-
 /* Does anything answer there?  No key is sent. */
 enum exit_code client_reach(struct client *client);
 

@@ -41,7 +41,7 @@ void gateway_ban_check(struct invocation *in)
 		return;
 	if (client_open(in, &client) != EXIT_DONE)
 		return;
-	settings = client_try_get(&client, "/v1/gateway");
+	settings = client_get_for_note(&client, "/v1/gateway");
 	if (on)
 		gateway_ban_report(in, settings);
 	else

@@ -67,7 +67,7 @@ enum exit_code cmd_auth_can_i(struct invocation *in)
 	if (!code)
 		code = client_open(in, &client);
 	if (!code)
-		code = client_call(&client, "POST", "/v1/auth/check", body, &reply);
+		code = client_post(&client, CALL_READS, "/v1/auth/check", body, &reply);
 	if (code)
 		return code;
 	allowed = json_is_true(json_object_get(reply, "allowed"));
@@ -157,8 +157,11 @@ static enum exit_code call_policy(struct invocation *in, const char *text)
 	CLEANUP(json) json_t *reply = NULL;
 
 	if (!code)
-		code = text ? client_call_text(&client, "PUT", path, text, &reply)
-			    : client_call(&client, "GET", path, NULL, &reply);
+		code = client_send(&client,
+				   (struct client_request){ .method = text ? "PUT" : "GET",
+							    .path = path,
+							    .text = text },
+				   &reply);
 	if (code)
 		return code;
 	json_dumpf(reply, stdout,

@@ -190,10 +190,10 @@ static enum exit_code is_contact_only(struct invocation *in, bool *out)
 {
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *account = NULL;
-	const enum exit_code code = client_open(in, &client);
+	enum exit_code code = client_open(in, &client);
 
 	if (!code)
-		account = client_try_get(&client, "/v1/account");
+		code = client_find_if_allowed(&client, "/v1/account", &account);
 	*out = given(in, "email-code") || json_is_true(json_object_get(account, "contact_only"));
 	return code;
 }

@@ -12,6 +12,7 @@
 #include "base/dir.h"
 #include "cli/backup_files.h"
 #include "cli/client.h"
+#include "cli/client_tries.h"
 #include "cli/commands.h"
 #include "cli/copy_dir.h"
 #include "cli/offline.h"
@@ -87,7 +88,7 @@ static size_t take_reply(char *bytes, size_t size, size_t n, void *transfer)
 	return take_bytes(t, SLICE_OF(bytes, size * n), &t->err) ? size * n : 0;
 }
 
-static bool download(struct transfer *t, struct err *err)
+static CURLcode request_backup(struct transfer *t)
 {
 	struct curl_slist *headers =
 		client_prepare(&t->client, "GET", "/v1/store/backup", "application/x-tar", NULL);
@@ -99,8 +100,20 @@ static bool download(struct transfer *t, struct err *err)
 	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)STALL_S);
 	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_reply);
 	curl_easy_setopt(curl, CURLOPT_WRITEDATA, t);
+	t->refusal.len = 0;
 	sent = curl_easy_perform(curl);
 	curl_slist_free_all(headers);
+	return sent;
+}
+
+static bool download(struct transfer *t, struct err *err)
+{
+	struct client_tries tries = client_tries_begin(&t->client, CALL_READS);
+	CURLcode sent;
+
+	do
+		sent = request_backup(t);
+	while (reply_status(t) != 200 && client_tries_again(&tries, sent, buf_slice(&t->refusal)));
 	progress_clear(&t->progress);
 	*err = t->err;
 	if (t->err.code)
@@ -175,7 +188,7 @@ static bool ask_older_server(struct transfer *t, const char *dir, struct err *er
 	const char *absolute = dir_absolute(dir, t->client.in->mem);
 	CLEANUP(json) json_t *body = json_pack("{so}", "dir", argument_json(absolute));
 
-	t->code = client_call(&t->client, "POST", "/v1/store/backup", body, NULL);
+	t->code = client_post(&t->client, CALL_ONCE, "/v1/store/backup", body, NULL);
 	if (t->code)
 		return err_set(err, ERR_UNAVAILABLE, "the backup failed");
 	if (access(dir, F_OK) != 0)

@@ -11,7 +11,7 @@ enum exit_code cmd_console(struct invocation *in)
 	const char *url;
 
 	if (!code)
-		code = client_call(&client, "POST", "/v1/auth/links", NULL, &link);
+		code = client_post(&client, CALL_ONCE, "/v1/auth/links", NULL, &link);
 	if (code)
 		return code;
 	/* Browsers do not send a fragment, so the token reaches no proxy log. */

@@ -46,7 +46,7 @@ static enum exit_code link_to_upload(struct invocation *in)
 	if (!code)
 		code = client_open(in, &client);
 	if (!code)
-		code = client_call(&client, "POST", "/v1/upload-links", body, &link);
+		code = client_post(&client, CALL_ONCE, "/v1/upload-links", body, &link);
 	return code ? code : link_print(&client, link);
 }
 

@@ -113,7 +113,7 @@ enum exit_code cmd_login(struct invocation *in)
 	if (!code && !client.key)
 		code = get_token(&client);
 	if (!code)
-		code = client_call(&client, "POST", "/v1/sessions", body, &session);
+		code = client_post(&client, CALL_ONCE, "/v1/sessions", body, &session);
 	if (code)
 		return code;
 	token = member(in->mem, session, "token", NULL);
@@ -152,9 +152,15 @@ enum exit_code cmd_logout(struct invocation *in)
 	if (!saved_login_write(client.data, server_of(&client), NULL, &err))
 		return failed(&err);
 	client.owner = NULL;
-	alive = client_try_get(&client, "/v1/auth/whoami");
-	return alive ? client_call(&client, "DELETE", "/v1/sessions/current", NULL, NULL)
-		     : client_reach(&client);
+	code = client_find_if_allowed(&client, "/v1/auth/whoami", &alive);
+	if (code || !alive)
+		return code;
+	/* A repetition finds that its own credential has ended. */
+	return client_send(&client,
+			   (struct client_request){ .method = "DELETE",
+						    .path = "/v1/sessions/current",
+						    .absent = 401 },
+			   NULL);
 }
 
 enum exit_code cmd_session_ls(struct invocation *in)
@@ -203,7 +209,7 @@ enum exit_code cmd_totp_enable(struct invocation *in)
 	CLEANUP(json) json_t *reply = NULL;
 
 	if (!code)
-		code = client_call(&client, "POST", "/v1/auth/totp", NULL, &reply);
+		code = client_post(&client, CALL_ONCE, "/v1/auth/totp", NULL, &reply);
 	if (code)
 		return code;
 	print_object(&client, reply, columns, ARRAY_LEN(columns));
@@ -220,7 +226,7 @@ enum exit_code cmd_totp_confirm(struct invocation *in)
 	const json_t *codes;
 
 	if (!code)
-		code = client_call(&client, "POST", "/v1/auth/totp/confirm", body, &reply);
+		code = client_post(&client, CALL_ONCE, "/v1/auth/totp/confirm", body, &reply);
 	if (code)
 		return code;
 	if (client.json) {

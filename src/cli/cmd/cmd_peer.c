@@ -259,20 +259,25 @@ enum exit_code cmd_peer_unbind(struct invocation *in)
 	return call_each(in, "POST", "/v1/peers/", "/unbind", NULL, NULL, 0);
 }
 
-static bool any_is_up(struct client *client)
+static enum exit_code check_all_down(struct client *client)
 {
 	const struct invocation *in = client->in;
-	bool up = false;
 
 	for (size_t i = 0; i < in->n_args; i++) {
-		json_t *peer =
-			client_try_get(client, arena_printf(in->mem, "/v1/peers/%s",
-							    client_escape(client, in->args[i])));
+		CLEANUP(json) json_t *peer = NULL;
+		const enum exit_code code = client_find_if_allowed(
+			client,
+			arena_printf(in->mem, "/v1/peers/%s", client_escape(client, in->args[i])),
+			&peer);
 
-		up |= json_is_true(json_object_get(peer, "up"));
-		json_decref(peer);
+		if (code)
+			return code;
+		if (json_is_true(json_object_get(peer, "up")))
+			return usage_error(
+				in, "With several nodes, --dry-run needs all of them down, because "
+				    "a copy on one that is up would count as surviving.");
 	}
-	return up;
+	return EXIT_DONE;
 }
 
 enum exit_code cmd_peer_rm(struct invocation *in)
@@ -287,10 +292,8 @@ enum exit_code cmd_peer_rm(struct invocation *in)
 	code = dry_run ? EXIT_DONE : wish(in, "/forget");
 	if (!code)
 		code = client_open(in, &client);
-	if (!code && dry_run && in->n_args > 1 && any_is_up(&client))
-		return usage_error(in,
-				   "With several nodes, --dry-run needs all of them down, because "
-				   "a copy on one that is up would count as surviving.");
+	if (!code && dry_run && in->n_args > 1)
+		code = check_all_down(&client);
 	for (size_t i = 0; i < in->n_args && !code; i++) {
 		const enum exit_code listed = print_last_copies(&client, in->args[i], dry_run);
 

@@ -337,7 +337,7 @@ enum exit_code pin_call_each(struct invocation *in, const char *method, const ch
 		if (!code)
 			code = pin_path(&client, ref, behind, &path);
 		if (!code && changes_expiry(body))
-			before = client_try_get(&client, path);
+			before = client_get_for_note(&client, path);
 		if (!code)
 			code = client_call(&client, method, path, body, &pin);
 		if (pin && i > 0 && !client.json)

@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/counted.h"
 #include "cli/client.h"
+#include "cli/client_tries.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/deny_hits.h"
 #include "cli/cmd/pin_watch.h"
@@ -22,8 +23,9 @@
 #include "json/json_writer.h"
 
 #define READ_SIZE (64 << 10)
-#define NO_SPACE  507      /* what each further line would get as well */
-#define PAUSE_US  US_PER_S /* input that stops for so long has no header still to come */
+#define SENT_MAX  (16 << 20) /* bytes that are kept to be sent again */
+#define NO_SPACE  507        /* what each further line would get as well */
+#define PAUSE_US  US_PER_S   /* input that stops for so long has no header still to come */
 
 static const struct bulk_words {
 	const char *path;
@@ -43,6 +45,7 @@ struct bulk {
 	struct list_reader *reader;
 	struct pin_watch *watch;          /* of the pins that are created; NULL: none are */
 	struct buf out;                   /* lines to send */
+	struct buf sent;                  /* all that was sent, while `can_repeat` */
 	struct buf sources;               /* for each unanswered line, its uint64_t line in stdin */
 	size_t answered;                  /* bytes at the front of `sources` that are used up */
 	struct buf answer;                /* received, not yet a whole line */
@@ -52,6 +55,7 @@ struct bulk {
 	int64_t read_us;                  /* mono; when stdin was last read */
 	uint64_t read_bytes, total_bytes; /* total 0: nobody knows */
 	bool eof, paused, interrupted;
+	bool can_repeat;    /* no line has been answered or dropped */
 	const char *broken; /* why reading ended early */
 	struct progress progress;
 	struct deny_hits hits;
@@ -152,6 +156,9 @@ static size_t send_some(char *out, size_t size, size_t n, void *ctx)
 		room = b->out.len;
 	if (room)
 		memcpy(out, b->out.ptr, room);
+	b->can_repeat &= b->sent.len + room <= SENT_MAX;
+	if (b->can_repeat)
+		buf_add(&b->sent, out, room);
 	buf_drop(&b->out, room);
 	b->moved_us = mono_us();
 	return room;
@@ -227,6 +234,7 @@ static size_t take_answer(char *bytes, size_t size, size_t n, void *ctx)
 		buf_add(&b->refusal, bytes, size * n);
 		return size * n;
 	}
+	b->can_repeat = false;
 	buf_add(&b->answer, bytes, size * n);
 	while ((end = memchr(b->answer.ptr + at, '\n', b->answer.len - at))) {
 		size_t len = (size_t)(end - b->answer.ptr) - at;
@@ -332,15 +340,14 @@ static CURLcode transfer(struct bulk *b)
 	return code;
 }
 
-static enum exit_code run(struct bulk *b)
+static CURLcode send_lines(struct bulk *b, const struct client_tries *tries)
 {
 	struct curl_slist *headers = client_prepare(&b->client, "POST", words[b->use].path,
 						    "application/x-ndjson", "application/x-ndjson");
-	enum exit_code code;
 	CURLcode sent;
 
-	headers = curl_slist_append(headers, "Transfer-Encoding: chunked");
-	curl_easy_setopt(b->client.curl, CURLOPT_HTTPHEADER, headers);
+	headers = client_tries_prepare(tries,
+				       curl_slist_append(headers, "Transfer-Encoding: chunked"));
 	curl_easy_setopt(b->client.curl, CURLOPT_TIMEOUT_MS, 0L);
 	curl_easy_setopt(b->client.curl, CURLOPT_UPLOAD, 1L);
 	curl_easy_setopt(b->client.curl, CURLOPT_READFUNCTION, send_some);
@@ -349,9 +356,47 @@ static enum exit_code run(struct bulk *b)
 	curl_easy_setopt(b->client.curl, CURLOPT_WRITEDATA, b);
 	sent = transfer(b);
 	progress_clear(&b->progress);
-	code = b->interrupted ? EXIT_FAILED
-			      : client_outcome(&b->client, sent, buf_slice(&b->refusal));
 	curl_slist_free_all(headers);
+	return sent;
+}
+
+/* Puts what was sent back in front of what is still to be sent. */
+static void take_back(struct bulk *b)
+{
+	buf_add_slice(&b->sent, buf_slice(&b->out));
+	buf_free(&b->out);
+	b->out = b->sent;
+	b->sent = (struct buf){ 0 };
+	b->refusal.len = 0;
+	b->paused = false;
+}
+
+/* A key for each line would double the writes of an import, so only a refused stream is repeated. */
+static enum exit_code send_stream(struct bulk *b)
+{
+	struct client_tries tries = client_tries_begin(&b->client, CALL_ONCE);
+
+	b->can_repeat = true;
+	while (!b->interrupted) {
+		const CURLcode sent = send_lines(b, &tries);
+		const struct slice refusal = buf_slice(&b->refusal);
+
+		if (b->interrupted)
+			break;
+		if (!b->can_repeat)
+			client_tries_end(&tries, sent, refusal);
+		if (!b->can_repeat || !client_tries_again(&tries, sent, refusal))
+			return client_tries_outcome(&tries, refusal);
+		take_back(b);
+		b->interrupted = came(SIGINT) || came(SIGTERM);
+	}
+	return EXIT_FAILED;
+}
+
+static enum exit_code run(struct bulk *b)
+{
+	const enum exit_code code = send_stream(b);
+
 	if (b->broken)
 		fprintf(stderr, "pinfold: %s\n", b->broken);
 	return code;
@@ -410,6 +455,7 @@ static enum exit_code stream(struct invocation *in, enum list_use use, const jso
 	client_close(&b.client);
 	list_reader_free(b.reader);
 	buf_free(&b.out);
+	buf_free(&b.sent);
 	buf_free(&b.sources);
 	buf_free(&b.answer);
 	buf_free(&b.refusal);

@@ -38,7 +38,7 @@ static void count_overdue(struct client *client, const json_t *status, struct wa
 	struct arena *mem = client->in->mem;
 	const char *now = client_escape(client, member(mem, status, "time", ""));
 	CLEANUP(json)
-	json_t *page = client_try_get(
+	json_t *page = client_get_for_note(
 		client,
 		arena_printf(mem, "/v1/pins?all_owners=true&limit=1000&expires_before=%s", now));
 

@@ -142,9 +142,9 @@ enum exit_code cmd_status(struct invocation *in)
 	if (fails_check(in, attention))
 		code = EXIT_FAILED;
 	if (json_object_get(status, "down_peers")) /* the caller is an operator */
-		risks = client_try_get(&client, "/v1/risks");
+		risks = client_get_for_note(&client, "/v1/risks");
 	if (json_is_true(json_object_get(attention, "whole_service")))
-		summary = client_try_get(&client, "/v1/summary");
+		summary = client_get_for_note(&client, "/v1/summary");
 	if (client.json) {
 		json_object_set(status, "risks", risks);
 		json_object_set(status, "summary", summary);
@@ -423,11 +423,12 @@ enum exit_code cmd_rebalance(struct invocation *in)
 	json_object_set_new(body, "dry_run", json_boolean(is_given(in, "dry-run")));
 	json_object_set_new(body, "force", json_boolean(is_given(in, "force")));
 	if (!code)
-		code = client_call(&client, "POST", "/v1/rebalance", body, &reply);
+		code = client_post(&client, is_given(in, "dry-run") ? CALL_READS : CALL_KEYED,
+				   "/v1/rebalance", body, &reply);
 	if (code)
 		return code;
 	if (is_given(in, "force") && !is_given(in, "dry-run")) {
-		CLEANUP(json) json_t *status = client_try_get(&client, "/v1/status");
+		CLEANUP(json) json_t *status = client_get_for_note(&client, "/v1/status");
 
 		warn_of_outstanding(in->mem, status, SPARED);
 	}

@@ -55,14 +55,14 @@ static void print_check(const struct store_check *c, const char *first, bool jso
 
 /* `store` NULL: the server that the command line names. */
 static enum exit_code ask_server(struct invocation *in, const char *store, const char *path,
-				 const json_t *body, json_t **reply)
+				 const json_t *body, enum call_effect effect, json_t **reply)
 {
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code =
 		store ? client_open_store(in, store, &client) : client_open(in, &client);
 
 	client.timeout_us = 0;
-	return code ? code : client_call(&client, "POST", path, body, reply);
+	return code ? code : client_post(&client, effect, path, body, reply);
 }
 
 static uint64_t count_of(const json_t *reply, const char *name)
@@ -78,7 +78,8 @@ static enum exit_code check_online(struct invocation *in, const char *store, boo
 	const char *text;
 
 	json_object_set_new(body, "repair", json_boolean(repair));
-	code = ask_server(in, store, "/v1/store/check", body, &reply);
+	code = ask_server(in, store, "/v1/store/check", body, repair ? CALL_KEYED : CALL_READS,
+			  &reply);
 	if (code)
 		return code;
 	*found = (struct store_check){ .cids = count_of(reply, "cids"),
@@ -172,7 +173,7 @@ enum exit_code cmd_store_mark_restored(struct invocation *in)
 	if (!offline_open(path, OFFLINE_RESTORED, &o, &err)) {
 		if (err.code != ERR_UNAVAILABLE || o.cluster)
 			return offline_failed(&err);
-		code = ask_server(in, path, "/v1/store/restored", NULL, NULL);
+		code = ask_server(in, path, "/v1/store/restored", NULL, CALL_KEYED, NULL);
 		if (code)
 			return online_failed(code, &err);
 	} else if (!mark_restored(&o, &err)) {

@@ -128,7 +128,7 @@ static void take_result(void *ctx, const json_t *result)
 	if (r->client.json)
 		print_result(pin, result);
 	client_count_copies(&r->client, result);
-	if (!error) {
+	if (!error || (status == 404 && r->client.may_be_done)) { /* by an earlier attempt */
 		r->removed++;
 	} else if (status == 404) {
 		r->gone++;
@@ -147,10 +147,7 @@ static void take_result(void *ctx, const json_t *result)
 /* True if the server has turned down the last call as a whole. */
 static bool is_refusal(const struct client *client)
 {
-	long status = 0;
-
-	curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
-	return status / 100 == 4;
+	return client->status / 100 == 4 && !client->may_be_done;
 }
 
 /* Removes the next pins of the page that have one owner, in one bulk call. */
@@ -186,11 +183,11 @@ static enum exit_code remove_kept(struct removal *r)
 	const json_t *row = json_array_get(r->pins, r->answered++);
 	CLEANUP(json) json_t *result = NULL;
 	enum exit_code code;
-	long status = 0;
+	long status;
 
 	progress_clear(&r->progress);
 	code = kept_remove(&r->client, row);
-	curl_easy_getinfo(r->client.curl, CURLINFO_RESPONSE_CODE, &status);
+	status = r->client.status;
 	result = json_pack("{si sO*}", "status", (int)status, "kept_by",
 			   json_object_get(row, "kept_by"));
 	if (r->client.json)

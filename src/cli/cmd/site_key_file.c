@@ -37,8 +37,9 @@ enum exit_code site_key_export(struct client *client, const char *label, const c
 {
 	struct arena *mem = client->in->mem;
 	CLEANUP(json) json_t *reply = NULL;
-	enum exit_code code = client_call(
-		client, "POST", arena_printf(mem, "/v1/sites/%s/key/export", label), NULL, &reply);
+	enum exit_code code =
+		client_post(client, CALL_READS, arena_printf(mem, "/v1/sites/%s/key/export", label),
+			    NULL, &reply);
 	const struct slice hex = json_slice(json_object_get(reply, "key"));
 	uint8_t *key = arena_alloc(mem, hex.len / 2 + 1);
 

@@ -39,7 +39,7 @@ enum exit_code migration_open(struct migration *m)
 }
 
 enum exit_code migration_post(struct client *client, const char *path, struct slice body,
-			      json_t **reply)
+			      enum call_effect effect, json_t **reply)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct invocation scratch = *client->in;
@@ -47,8 +47,12 @@ enum exit_code migration_post(struct client *client, const char *path, struct sl
 
 	scratch.mem = mem;
 	once.in = &scratch;
-	return client_call_text(&once, "POST", path, (const char *)arena_copy(mem, body).ptr,
-				reply);
+	return client_send(&once,
+			   (struct client_request){ .method = "POST",
+						    .path = path,
+						    .text = (const char *)arena_copy(mem, body).ptr,
+						    .effect = effect },
+			   reply);
 }
 
 const json_t *migration_node(const struct migration *m, struct slice id)
@@ -176,6 +180,7 @@ struct flight {
 	struct client *client;
 	struct arena *mem;
 	enum pass pass;
+	enum call_effect effect;
 	struct slice body, labels;
 	size_t n;
 	enum exit_code code;
@@ -186,7 +191,7 @@ static void *post_batch(void *arg)
 {
 	struct flight *f = arg;
 
-	f->code = migration_post(f->client, "/v1/migration/pins", f->body, &f->reply);
+	f->code = migration_post(f->client, "/v1/migration/pins", f->body, f->effect, &f->reply);
 	return NULL;
 }
 
@@ -239,6 +244,7 @@ static enum exit_code send_batch(struct migration *m, enum pass pass)
 	*f = (struct flight){ .client = &m->client,
 			      .mem = mem,
 			      .pass = pass,
+			      .effect = migration_effect(m),
 			      .labels = arena_copy(mem, buf_slice(&m->labels)),
 			      .n = m->n_batch };
 	f->body = slice_str(arena_printf(mem,
@@ -452,7 +458,8 @@ static enum exit_code verify_journal(struct migration *m)
 	    !slice_eq_str(m->source, CLUSTER_SOURCE)) /* the only source of shards */
 		return code;
 	return migration_post(&m->client, "/v1/migration/pins",
-			      SLICE_LIT("{\"pins\":[],\"complete\":true}"), NULL);
+			      SLICE_LIT("{\"pins\":[],\"complete\":true}"), migration_effect(m),
+			      NULL);
 }
 
 enum exit_code migration_end(struct migration *m)

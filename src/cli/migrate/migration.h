@@ -55,7 +55,13 @@ static inline void migration_close_at_scope_end(struct migration *m)
 
 /* POSTs JSON text to the server.  Its memory use does not grow with the number of calls. */
 enum exit_code migration_post(struct client *client, const char *path, struct slice body,
-			      json_t **reply);
+			      enum call_effect effect, json_t **reply);
+
+/* The effect of its requests: a dry run and a verification change nothing. */
+static inline enum call_effect migration_effect(const struct migration *m)
+{
+	return m->mode == MIGRATION_IMPORT ? CALL_KEYED : CALL_READS;
+}
 
 /* The server's entry for a Kubo node with this binary peer id, or NULL. */
 const json_t *migration_node(const struct migration *m, struct slice id);

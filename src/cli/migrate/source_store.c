@@ -170,7 +170,8 @@ static enum exit_code send_accounts(struct accounts *a)
 		row_json_write(&w, a->table, a->rows[i]);
 	json_end_array(&w);
 	json_end_object(&w);
-	code = migration_post(&m->client, "/v1/migration/accounts", buf_slice(&body), &reply);
+	code = migration_post(&m->client, "/v1/migration/accounts", buf_slice(&body),
+			      migration_effect(m), &reply);
 	for (size_t i = 0; i < a->n && !code; i++)
 		take_result(a, a->rows[i],
 			    json_slice(json_array_get(json_object_get(reply, name), i)));

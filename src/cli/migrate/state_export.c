@@ -27,7 +27,8 @@ static enum exit_code ask_server(struct state_export *x, struct arena *mem,
 	json_key_str(&w, "source", x->options.source);
 	wire_write_bytes(&w, "cursor", buf_slice(&x->cursor));
 	json_end_object(&w);
-	code = migration_post(x->client, "/v1/migration/export", buf_slice(&body), &reply);
+	code = migration_post(x->client, "/v1/migration/export", buf_slice(&body), CALL_READS,
+			      &reply);
 	if (code)
 		return code;
 	*page = (struct export_page){ .text = slice_str(member(mem, reply, "text", "")),

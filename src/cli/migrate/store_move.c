@@ -32,7 +32,7 @@ static enum exit_code tell_source(struct store_move *s, enum move_stage stage,
 		fields_write(&(struct field_context){ 0 }, offsite_folder_fields, &s->folder,
 			     json_object_get(body, "offsite"));
 	}
-	code = client_call(&m->client, "POST", "/v1/migration/source", body, &reply);
+	code = client_post(&m->client, migration_effect(m), "/v1/migration/source", body, &reply);
 	if (code || stage != STAGE_BEGUN)
 		return code;
 	s->move = (struct move){ json_is_true(json_object_get(reply, "whole")),
@@ -172,8 +172,8 @@ static enum exit_code send_batch(struct row_batch *b)
 		b->write && s->m->mode == MIGRATION_IMPORT ? "true" : "false",
 		b->replace ? "true" : "false", SLICE_FMT(keys), SLICE_FMT(buf_slice(&b->json)));
 	CLEANUP(json) json_t *reply = NULL;
-	enum exit_code code =
-		migration_post(&s->m->client, "/v1/migration/rows", slice_str(body), &reply);
+	enum exit_code code = migration_post(&s->m->client, "/v1/migration/rows", slice_str(body),
+					     migration_effect(s->m), &reply);
 
 	for (size_t i = 0; i < b->n && !code; i++) {
 		enum row_outcome was = outcome_named(
