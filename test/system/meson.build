@@ -194,6 +194,15 @@ foreach name, suites : {'Content': ['more'], 'Service': ['once', 'more'], 'Owner
 endforeach
 test('system/settings', test_python, args: files('settings_test.py'), depends: [pinfold, fake_kubo_server, settings_table],
   env: servers_env + {'SETTINGS_TABLE': settings_table.full_path()}, suite: ['system', 'more'], timeout: 300)
+foreach name, t : {
+  'cli_faults': [['Table', 'Retries'], ['once']],
+  'cli_faults_generated': [['Pins', 'Content', 'Nodes', 'Access', 'Billing', 'Recovery', 'Offsite'], ['once', 'more']],
+  'cli_faults_released': [['AccessOnRelease'], ['once', 'full']],
+}
+  test('system/' + name, find_program('python3'), args: [files('cli_faults_test.py'), t[0]],
+    depends: [pinfold, fake_kubo_server, skew_clock], env: servers_env + {'SKEW_CLOCK': skew_clock.full_path()},
+    suite: ['system'] + t[1], timeout: 1500)
+endforeach
 foreach t : ['auth_server', 'every_route']
   test('system/' + t, test_python, args: files(t + '_test.py'),
     depends: [pinfold, fake_kubo_server], env: servers_env, suite: 'system', timeout: 300)
