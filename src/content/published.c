@@ -360,7 +360,7 @@ bool published_domain(struct published *p, const struct ipns_name *domain, bool 
 	uint32_t followed;
 
 	if (!memo_get(p->domains, key, &followed)) {
-		if (!follows_is_listed(&p->docs, domain, found, err))
+		if (!follows_was_verified(&p->docs, domain, found, err))
 			return false;
 		followed = *found;
 		memo_put(p->domains, key, followed, PUBLISHED_CACHE_US);

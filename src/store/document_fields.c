@@ -109,6 +109,8 @@ const struct field doc_link_key_fields[] = {
 
 const struct field doc_other_store_fields[] = { { NULL } };
 
+const struct field doc_verified_domain_fields[] = { { NULL } };
+
 const struct field doc_gateway_default_fields[] = {
 	{ "published", "If false, a new pin opts out of the gateway unless it says otherwise." },
 	{ NULL },

@@ -21,6 +21,7 @@ extern const struct field doc_leftovers_fields[];
 extern const struct field doc_node_checks_fields[];
 extern const struct field doc_drain_fields[];
 extern const struct field doc_link_key_fields[];
+extern const struct field doc_verified_domain_fields[];
 extern const struct field doc_other_store_fields[];
 extern const struct field doc_gateway_default_fields[];
 extern const struct field doc_holds_fields[];

@@ -350,6 +350,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_LOCAL,
 		.removal = DOC_REMOVAL_DELETE,
 	},
+	[DOCUMENT_VERIFIED_DOMAIN] = {
+		.name = "verified_domain",
+		.purpose = "A domain that has once served a site or a follow. The gateway never serves other content in its origin.",
+		.scope = "the domain",
+		.key = "`verified`",
+		.fields = doc_verified_domain_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_MERGE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
 	[DOCUMENT_SITE_KEY] = {
 		.name = "site_key",
 		.purpose = "The IPNS key of a published name. It outlives the follow.",

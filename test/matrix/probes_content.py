@@ -161,6 +161,19 @@ class Sites(WithSite, Probe):
         it.test.assertIn("pass only the key", it.cli("deny", "add", f"/ipns/{name}/page.html", code=None).stderr)
 
 
+class FormerDomain(WithSite, Probe):
+    kinds = ("verified_domain",)
+
+    def set_up(self):
+        self.make_site("moved", "www.moved.example")
+        self.it.cli("publish", "--name", "docs", "--domain", "none", "--owner", "moved")
+        until(lambda: self.it.visit("/", self.domain) == 404, "the domain is not served")
+
+    def look(self):
+        path = f"/ipfs/{self.site['cid']}/"
+        return {"elsewhere": self.it.visit(path), "on the domain": self.it.visit(path, self.domain)}
+
+
 class RemovedSite(WithSite, Probe):
     def set_up(self):
         """The follower has not noticed the removal."""

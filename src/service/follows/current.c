@@ -15,6 +15,13 @@ static struct doc_name listing_name(struct slice name, const char *key)
 	return (struct doc_name){ DOCUMENT_FOLLOWED_NAME, name, slice_str(key) };
 }
 
+static struct doc_name verification_name(const struct ipns_name *domain)
+{
+	return (struct doc_name){ .kind = DOCUMENT_VERIFIED_DOMAIN,
+				  .scope = slice_str(domain->text),
+				  .key = SLICE_LIT("verified") };
+}
+
 /* ---- reading ---- */
 
 struct search {
@@ -303,14 +310,19 @@ bool follows_listed_owners(const struct documents *docs, const struct ipns_name 
 	return true;
 }
 
-bool follows_is_listed(const struct documents *docs, const struct ipns_name *name, bool *out,
-		       struct err *err)
+/* A server of 0.5.0 writes only the listing. */
+bool follows_was_verified(const struct documents *docs, const struct ipns_name *domain, bool *out,
+			  struct err *err)
 {
+	CLEANUP(json_decref) json_t *verification = NULL;
 	CLEANUP(json_decref) json_t *page = NULL;
 
-	if (!documents_list(docs, listing_name(slice_str(name->text), ""), 1, &page, err))
+	if (!documents_list(docs, listing_name(slice_str(domain->text), ""), 1, &page, err))
 		return false;
-	*out = json_object_size(page) > 0;
+	if (json_object_size(page) == 0 &&
+	    !documents_get(docs, verification_name(domain), &verification, err))
+		return false;
+	*out = json_object_size(page) > 0 || verification;
 	return true;
 }
 
@@ -332,6 +344,22 @@ bool follows_signed_record(const struct documents *docs, struct slice name,
 }
 
 /* ---- writing ---- */
+
+/* It precedes the listing and outlives it. */
+static bool note_verified(const struct documents *docs, const struct ipns_name *name,
+			  struct err *err)
+{
+	CLEANUP(json_decref) json_t *body = NULL;
+
+	if (name->is_key)
+		return true;
+	if (!documents_get(docs, verification_name(name), &body, err))
+		return false;
+	if (body)
+		return true;
+	body = json_object();
+	return documents_put(docs, verification_name(name), body, 0, err);
+}
 
 bool follows_withdraw(const struct documents *docs, struct slice name, struct follow_schedule *s,
 		      struct err *err)
@@ -393,6 +421,8 @@ bool follows_publish(const struct documents *docs, const struct follow *f,
 
 	if (!version) /* a listing stays, because its pin may recover before the next visit */
 		return true;
+	if (!note_verified(docs, &f->name, err))
+		return false;
 	if (!find_rival(docs, f, s->listed, mem, &rival, err) ||
 	    (*s->listed && !documents_get(docs, listing_name(name, s->listed), &old_body, err)))
 		return false;
@@ -432,7 +462,7 @@ bool follows_list_site(const struct documents *docs, struct follow_ref site,
 
 	if (!is_listed)
 		return documents_delete(docs, doc, &changed, err);
-	if (!ipns_name_parse(site.name, &listing.site, err) ||
+	if (!ipns_name_parse(site.name, &listing.site, err) || !note_verified(docs, name, err) ||
 	    !documents_get(docs, doc, &body, err))
 		return false;
 	if (body)

@@ -39,9 +39,9 @@ bool follows_current_pin(const struct documents *docs, struct slice name, follow
 bool follows_listed_owners(const struct documents *docs, const struct ipns_name *name,
 			   struct arena *mem, struct slice_list *out, struct err *err) MUST_CHECK;
 
-/* Whether any follow of `name` has ever had a pinned version, whatever has become of that.  One read. */
-bool follows_is_listed(const struct documents *docs, const struct ipns_name *name, bool *out,
-		       struct err *err) MUST_CHECK;
+/* Whether a site or a follow has ever been listed under the domain, whatever has become of it.  Up to two reads. */
+bool follows_was_verified(const struct documents *docs, const struct ipns_name *domain, bool *out,
+			  struct err *err) MUST_CHECK;
 
 /* The signed record that led to `pin`, a result of follows_current_pin(), in `mem`.  It may be empty. */
 bool follows_signed_record(const struct documents *docs, struct slice name,
