@@ -21,6 +21,13 @@ static void rewrite_as_page(struct slice text)
 	page_links_close(&links);
 }
 
+static void check_target(struct redirect found)
+{
+	assert(found.status == 0 || (found.to.len > 0 && found.to.len <= REDIRECT_TARGET_MAX));
+	for (size_t i = 0; i < found.to.len; i++)
+		assert(found.to.ptr[i] > ' ' && found.to.ptr[i] <= '~');
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -29,11 +36,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct err err;
 
 	rewrite_as_page(file);
-	if (!dag_path_clean(path, mem, &path, &err) ||
-	    !redirects_match(file, path, mem, &found, &err) || found.status == 0)
+	if (!dag_path_clean(path, mem, &path, &err))
 		return 0;
-	assert(found.to.len > 0 && found.to.len <= REDIRECT_TARGET_MAX);
-	for (size_t i = 0; i < found.to.len; i++)
-		assert(found.to.ptr[i] > ' ' && found.to.ptr[i] <= '~');
+	if (redirects_match(file, path, mem, &found, &err))
+		check_target(found);
+	check_target(redirects_match_published(file, path, false, mem));
 	return 0;
 }

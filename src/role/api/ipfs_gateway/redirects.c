@@ -1,6 +1,7 @@
 #include "role/api/ipfs_gateway/redirects.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/percent.h"
 #include "model/excerpt.h"
@@ -36,6 +37,11 @@ static struct slice take_line(struct slice *file)
 	*file = after(*file, line.len);
 	*file = after(*file, slice_starts_with(*file, "\r\n") ? 2 : file->len > 0);
 	return line;
+}
+
+static struct slice without_bom(struct slice file)
+{
+	return slice_starts_with(file, UTF8_BOM) ? after(file, strlen(UTF8_BOM)) : file;
 }
 
 /* Empty at the end of the line. */
@@ -216,8 +222,7 @@ bool redirects_match(struct slice file, struct slice path, struct arena *mem, st
 	if (file.len > REDIRECTS_MAX)
 		return err_set(err, ERR_INVALID, "redirects file size cannot exceed %d bytes",
 			       REDIRECTS_MAX);
-	if (slice_starts_with(file, UTF8_BOM))
-		file = after(file, strlen(UTF8_BOM));
+	file = without_bom(file);
 	for (unsigned line = 1; file.len > 0; line++) {
 		struct rule rule;
 
@@ -232,6 +237,87 @@ bool redirects_match(struct slice file, struct slice path, struct arena *mem, st
 			return err_wrap(err, "line %u", line);
 	}
 	return true;
+}
+
+/* ---- published sites ---- */
+
+/* The whole lines within the limit. */
+static struct slice readable_part(struct slice file)
+{
+	if (file.len <= REDIRECTS_MAX)
+		return without_bom(file);
+	file.len = REDIRECTS_MAX;
+	while (file.len > 0 && file.ptr[file.len - 1] != '\n' && file.ptr[file.len - 1] != '\r')
+		file.len--;
+	return without_bom(file);
+}
+
+static bool parse_published_rule(struct slice line, struct rule *out, struct err *err)
+{
+	if (!parse_rule(line, out, err))
+		return false;
+	if (out->from.len == 0 || out->status / 100 == 3)
+		return true;
+	return (out->to.ptr[0] == '/' && !slice_starts_with(out->to, "//")) ||
+	       err_set(err, ERR_INVALID,
+		       "the gateway is no proxy, so only a redirect can lead to another site");
+}
+
+bool redirects_path_is_asset(struct slice path)
+{
+	static const char *const suffixes[] = { ".js", ".mjs", ".css" };
+
+	for (size_t i = 0; i < ARRAY_LEN(suffixes); i++) {
+		const size_t len = strlen(suffixes[i]);
+
+		if (path.len > len &&
+		    strncasecmp((const char *)path.ptr + path.len - len, suffixes[i], len) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool is_catch_all(const struct rule *rule)
+{
+	if (rule->status != 200 || !slice_ends_with(rule->from, "*"))
+		return false;
+	return !memmem(rule->to.ptr, rule->to.len, ":splat", strlen(":splat"));
+}
+
+struct redirect redirects_match_published(struct slice file, struct slice path, bool accepts_html,
+					  struct arena *mem)
+{
+	const bool wants_asset = !accepts_html && redirects_path_is_asset(path);
+	struct bindings bindings = { 0 };
+	struct err ignored;
+
+	for (file = readable_part(file); file.len > 0;) {
+		struct rule rule;
+		struct slice to;
+
+		if (!parse_published_rule(take_line(&file), &rule, &ignored) || rule.from.len == 0)
+			continue;
+		if (wants_asset && is_catch_all(&rule))
+			continue;
+		if (matches(rule.from, path, mem, &bindings) &&
+		    expand(rule.to, &bindings, mem, &to, &ignored))
+			return (struct redirect){ .status = rule.status, .to = to };
+	}
+	return (struct redirect){ 0 };
+}
+
+void redirects_list_skipped(struct slice file, redirects_skip_fn *each, void *ctx)
+{
+	unsigned line = 1;
+	struct rule rule;
+	struct err why;
+
+	for (struct slice rest = readable_part(file); rest.len > 0; line++)
+		if (!parse_published_rule(take_line(&rest), &rule, &why))
+			each(ctx, line, why.text);
+	if (file.len > REDIRECTS_MAX)
+		each(ctx, line,
+		     "only the first 64 KiB are read, so all later lines are skipped too");
 }
 
 unsigned redirects_lone_cr(struct slice file)

@@ -90,6 +90,55 @@ static void a_splat_keeps_any_path_and_stays_on_the_site(void **state UNUSED)
 	}
 }
 
+static void a_published_site_skips_what_cannot_be_followed(void **state UNUSED)
+{
+	static const struct {
+		const char *file, *path;
+		bool accepts_html;
+		const char *found;
+	} rows[] = {
+		{ .file = "/a /b 301!\n/a /c", .path = "/a", .found = "301 /c" },
+		{ .file = "/a/* https://b.org/:splat 200", .path = "/a/x", .found = "0 " },
+		{ .file = "/a //b.org 404\n/a https://b.org",
+		  .path = "/a",
+		  .found = "301 https://b.org" },
+		{ .file = "/* /i 200\n/* /e 404", .path = "/a/b.JS", .found = "404 /e" },
+		{ .file = "/app/* /i 200", .path = "/app/b.css", .found = "0 " },
+		{ .file = "/* /i 200", .path = "/vue.js", .accepts_html = true, .found = "200 /i" },
+		{ .file = "/* /i 200", .path = "/a.json", .found = "200 /i" },
+		{ .file = "/* /v2/:splat 200", .path = "/a.mjs", .found = "200 /v2/a.mjs" },
+		{ .file = "/a.js /b.js 200", .path = "/a.js", .found = "200 /b.js" },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		const struct redirect found =
+			redirects_match_published(slice_str(rows[i].file), slice_str(rows[i].path),
+						  rows[i].accepts_html, mem);
+
+		assert_string_equal(arena_printf(mem, "%u %.*s", found.status, SLICE_FMT(found.to)),
+				    rows[i].found);
+	}
+}
+
+static void add_line_number(void *lines, unsigned line, const char *why UNUSED)
+{
+	buf_printf(lines, "%u ", line);
+}
+
+static void skipped_lines_are_listed_and_a_cut_line_is_no_rule(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(buf_free) struct buf lines = { 0 };
+	const struct slice file = slice_str(arena_printf(
+		mem, "/a /b 301!\r\n/c /d\r\n/e https://f 200\r\n/g /%0*d", REDIRECTS_MAX, 0));
+
+	redirects_list_skipped(file, add_line_number, &lines);
+	assert_true(slice_eq_str(buf_slice(&lines), "1 3 4 "));
+	assert_int_equal(redirects_match_published(file, SLICE_LIT("/c"), false, mem).status, 301);
+	assert_int_equal(redirects_match_published(file, SLICE_LIT("/g"), false, mem).status, 0);
+}
+
 static void a_lone_cr_is_found(void **state UNUSED)
 {
 	assert_int_equal(redirects_lone_cr(SLICE_LIT("/a /b\r\n/c /d\r")), 0);
@@ -102,6 +151,8 @@ int main(void)
 		cmocka_unit_test(the_first_matching_rule_decides),
 		cmocka_unit_test(a_target_cannot_grow_without_bound),
 		cmocka_unit_test(a_splat_keeps_any_path_and_stays_on_the_site),
+		cmocka_unit_test(a_published_site_skips_what_cannot_be_followed),
+		cmocka_unit_test(skipped_lines_are_listed_and_a_cut_line_is_no_rule),
 		cmocka_unit_test(a_lone_cr_is_found),
 	};
 

@@ -29,9 +29,9 @@ static struct slice key_of(const struct serving *s, bool is_screened)
 {
 	const struct forward_request *r = &s->request;
 
-	return slice_str(arena_printf(s->req->mem, "%d%d %s %.*s%.*s", is_screened,
-				      gateway_target_has_origin(&s->target), r->root,
-				      SLICE_FMT(r->path), SLICE_FMT(r->headers)));
+	return slice_str(arena_printf(s->req->mem, "%d%d%d %s %.*s%.*s", is_screened,
+				      s->target.is_published, gateway_target_has_origin(&s->target),
+				      r->root, SLICE_FMT(r->path), SLICE_FMT(r->headers)));
 }
 
 static void take_last(struct buf *entry, void *out, size_t len)

@@ -23,6 +23,8 @@ static void pass_reply(struct serving *s)
 	gateway_reply_head(head, &s->target, s->request.root, s->req->mem, s->res);
 	if (s->status)
 		s->res->status = s->status;
+	if (s->varies_by_accept)
+		http_response_header(s->res, "Vary", SLICE_LIT("Accept"));
 	if (s->target.host == HOST_DOMAIN) /* it is too long for an origin of its own */
 		http_response_header(s->res, "Content-Security-Policy",
 				     SLICE_LIT("sandbox allow-scripts"));
@@ -275,6 +277,7 @@ static bool serve_target(struct serving *s, struct err *err)
 		return serving_capped(s);
 	label = s->target.host == HOST_OTHER ? NULL : gateway_cid_label(&s->root, mem);
 	make_request(s, label);
+	s->varies_by_accept = site_varies_by_accept(s);
 	if (s->target.is_name)
 		label = gateway_name_label(slice_str(s->name.text), mem);
 	if (s->target.host == HOST_DOMAIN && label)

@@ -37,6 +37,7 @@ struct serving { /* in the arena of its request */
 	struct forward_request request;
 	struct forward forward;
 	unsigned status; /* in place of the node's 200, for a site's error page; 0: none */
+	bool varies_by_accept;
 	struct car_screen screen;
 	struct page_links page_links;
 	struct reply_caching caching;
@@ -120,6 +121,9 @@ void reply_cache_close(struct serving *s);
 /* If the node has no page for the path, tries the site's _redirects, PATH.html and 404.html.  Then either *replied is
  * set, or s->forward has the reply to pass on. */
 bool site_apply_rules(struct serving *s, bool *replied, struct err *err) MUST_CHECK;
+
+/* Whether a rule may answer the path differently if the client accepts HTML.  Ask before the rules are applied. */
+bool site_varies_by_accept(const struct serving *s);
 
 /* Sets s->page_links up for the node's reply. */
 void site_correct_links(struct serving *s);

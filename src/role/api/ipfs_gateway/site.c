@@ -72,6 +72,34 @@ static bool forward_rewritten(struct serving *s, struct redirect rule)
 	return true;
 }
 
+static bool accepts_html(const struct http_request *req)
+{
+	const struct slice *accept = http_header_get(req, "Accept");
+	struct slice types = accept ? *accept : SLICE_LIT(""), type;
+
+	while (http_list_next(&types, &type))
+		if (http_name_is(slice_cut(&type, ';'), "text/html"))
+			return true;
+	return false;
+}
+
+/* Other content gets what the specification demands. */
+static bool find_rule(struct serving *s, struct slice file, struct redirect *out, struct err *err)
+{
+	if (!s->target.is_published)
+		return redirects_match(file, s->target.dag_path, s->req->mem, out, err);
+	*out = redirects_match_published(file, s->target.dag_path, accepts_html(s->req),
+					 s->req->mem);
+	return true;
+}
+
+bool site_varies_by_accept(const struct serving *s)
+{
+	if (!s->target.is_published || !gateway_target_has_origin(&s->target))
+		return false;
+	return redirects_path_is_asset(s->target.dag_path);
+}
+
 static bool apply_redirects(struct serving *s, unsigned *status, bool *replied, struct err *err)
 {
 	CLEANUP(buf_free) struct buf file = { 0 };
@@ -85,7 +113,7 @@ static bool apply_redirects(struct serving *s, unsigned *status, bool *replied, 
 	}
 	if (!read_rules(s, &file, replied, err))
 		return false;
-	if (!redirects_match(buf_slice(&file), s->target.dag_path, s->req->mem, &rule, &why)) {
+	if (!find_rule(s, buf_slice(&file), &rule, &why)) {
 		*replied = serving_text(s, 500,
 					arena_printf(s->req->mem, "could not parse _redirects: %s",
 						     why.text));
