@@ -144,6 +144,7 @@ cli = declare_dependency(
     'save_tree.c',
     'saved_login.c',
     'service_manager.c',
+    'site_files_note.c',
     'table.c',
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)

@@ -4,14 +4,36 @@
 #include "cli/table.h"
 #include "role/api/ipfs_gateway/redirects.h"
 
-#define FILE_NAME "_redirects"
+#define FILE_NAME         "_redirects"
+#define SKIPPED_NAMED_MAX 20
 
-static void note(const char *path, struct slice text, struct arena *mem)
+struct skipped {
+	const char *path;
+	struct arena *mem;
+	unsigned n;
+};
+
+static void note_skipped(void *ctx, unsigned line, const char *why)
 {
+	struct skipped *s = ctx;
+
+	if (s->n++ < SKIPPED_NAMED_MAX)
+		(void)fprintf(stderr, "warning: %s: line %u is skipped: %s.\n",
+			      text_cleaned(s->path, s->mem), line, text_cleaned(why, s->mem));
+}
+
+static void note(const char *path, struct slice text, bool is_site, struct arena *mem)
+{
+	struct skipped skipped = { .path = path, .mem = mem };
 	struct redirect unused;
 	struct err err;
 
-	if (!redirects_match(text, SLICE_LIT(""), mem, &unused, &err))
+	if (is_site)
+		redirects_list_skipped(text, note_skipped, &skipped);
+	if (skipped.n > SKIPPED_NAMED_MAX)
+		(void)fprintf(stderr, "warning: %s: %u more lines are skipped.\n",
+			      text_cleaned(path, mem), skipped.n - SKIPPED_NAMED_MAX);
+	if (!is_site && !redirects_match(text, SLICE_LIT(""), mem, &unused, &err))
 		(void)fprintf(stderr,
 			      "warning: %s: %s. Until that is corrected, the gateway answers 500 "
 			      "for each path that does not exist.\n",
@@ -39,7 +61,7 @@ void redirects_note_local(const struct upload_files *files, bool wrap)
 		if (local_read(&reader, file, 0,
 			       file->size > REDIRECTS_MAX ? REDIRECTS_MAX + 1 : file->size, &text,
 			       &ignored))
-			note(file->path, buf_slice(&text), files->mem);
+			note(file->path, buf_slice(&text), files->is_site, files->mem);
 		break;
 	}
 	local_reader_close(&reader);
@@ -64,5 +86,5 @@ void redirects_note_pinned(struct client *client, const char *id)
 					client_escape(client, id)),
 			   (struct receive_taker){ .take = take_bytes, .ctx = &text }, &refusal);
 	if (text.len > 0)
-		note(FILE_NAME, buf_slice(&text), mem);
+		note(FILE_NAME, buf_slice(&text), true, mem);
 }

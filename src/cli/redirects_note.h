@@ -7,5 +7,5 @@
 /* Checks the file in the root of an upload.  With `wrap`, the paths themselves are the entries of that root. */
 void redirects_note_local(const struct upload_files *files, bool wrap);
 
-/* Checks the file in the root of a pin. */
+/* Checks the file in the root of a version of a site. */
 void redirects_note_pinned(struct client *client, const char *id);

@@ -34,8 +34,15 @@ static bool append(struct upload_files *files, struct local_file file)
 	return true;
 }
 
-static bool add_entry(struct upload_files *files, const char *path, const char *name,
-		      const struct stat *st, struct err *err);
+struct entry {
+	const char *path, *name; /* as in struct local_file */
+	const char *
+		origin; /* where it is below the top directory, which a link makes differ from its name */
+	const struct entry *parent; /* NULL for the top */
+	struct stat st;
+};
+
+static bool add_entry(struct upload_files *files, const struct entry *e, struct err *err);
 
 static bool skip(struct upload_files *files, struct upload_skips *skips, const char *path)
 {
@@ -44,43 +51,130 @@ static bool skip(struct upload_files *files, struct upload_skips *skips, const c
 	return true;
 }
 
-static bool add_child(struct upload_files *files, const char *dir, const char *dir_name,
-		      const char *child, struct err *err)
+static bool add_note(struct upload_files *files, const char *path, const char *left_out)
+{
+	struct upload_note *note = arena_new_of(files->mem, struct upload_note);
+
+	*note = (struct upload_note){ .path = arena_printf(files->mem, "%s", path),
+				      .left_out = left_out };
+	*(files->last_note ? &files->last_note->next : &files->notes) = note;
+	files->last_note = note;
+	return true;
+}
+
+/* `relative` starts below the top directory. */
+static bool is_hidden(const struct upload_files *files, const char *relative)
+{
+	const char *slash = strrchr(relative, '/');
+
+	if (files->is_site && strcmp(relative, ".well-known") == 0)
+		return false;
+	return *(slash ? slash + 1 : relative) == '.';
+}
+
+/* Why the entry at `relative` or a directory above it is not published, or NULL. */
+static const char *exclusion_of(struct upload_files *files, const char *relative, bool is_directory,
+				struct arena *mem)
+{
+	for (size_t len = 0; relative[len];) {
+		const char *part;
+
+		len += 1 + strcspn(relative + len + 1, "/");
+		part = arena_printf(mem, "%.*s", (int)len, relative);
+		if (!files->hidden && is_hidden(files, part))
+			return "leads to a hidden entry";
+		if (ignore_rules_match(files->ignore, part, is_directory || relative[len]))
+			return "leads to an ignored entry";
+	}
+	return NULL;
+}
+
+/* Makes *link stand for its target.  Returns why it cannot, or NULL. */
+static const char *follow_link(struct upload_files *files, struct entry *link, struct arena *mem)
+{
+	char target[PATH_MAX], top[PATH_MAX];
+	const struct entry *above = link->parent;
+	size_t len;
+
+	if (!realpath(link->path, target) || stat(target, &link->st) != 0)
+		return errno == ELOOP ? "forms a loop" : "leads to nothing that can be read";
+	for (;; above = above->parent) {
+		if (above->st.st_dev == link->st.st_dev && above->st.st_ino == link->st.st_ino)
+			return "forms a loop";
+		if (!above->parent)
+			break;
+	}
+	if (!realpath(above->path, top))
+		return "leads to nothing that can be read";
+	len = strlen(top);
+	if (strncmp(target, top, len) != 0 || target[len] != '/')
+		return "leads out of the site";
+	link->origin = arena_printf(mem, "%s", target + len + 1);
+	return exclusion_of(files, link->origin, S_ISDIR(link->st.st_mode), mem);
+}
+
+static bool is_ignored(struct upload_files *files, const struct entry *e, const char *relative)
+{
+	const bool is_directory = S_ISDIR(e->st.st_mode);
+
+	return ignore_rules_match(files->ignore, relative, is_directory) ||
+	       (strcmp(relative, e->origin) != 0 &&
+		ignore_rules_match(files->ignore, e->origin, is_directory));
+}
+
+static bool add_child(struct upload_files *files, const struct entry *dir, const char *child,
+		      struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const char *path = arena_printf(mem, "%s%s%s", dir,
-					slice_ends_with(slice_str(dir), "/") ? "" : "/", child);
-	const char *name = arena_printf(mem, "%s/%s", dir_name, child);
-	struct stat st;
+	struct entry e = {
+		.path = arena_printf(mem, "%s%s%s", dir->path,
+				     slice_ends_with(slice_str(dir->path), "/") ? "" : "/", child),
+		.name = arena_printf(mem, "%s/%s", dir->name, child),
+		.origin = dir->parent ? arena_printf(mem, "%s/%s", dir->origin, child) : child,
+		.parent = dir,
+	};
+	const char *relative = strchr(e.name, '/') + 1;
 
 	if (!strcmp(child, ".") || !strcmp(child, ".."))
 		return true;
-	if (*child == '.' && !files->hidden) { /* a rule for it is not reported as unused */
-		(void)ignore_rules_match(files->ignore, strchr(name, '/') + 1, true);
-		return skip(files, &files->hidden_skips, path);
+	if (is_hidden(files, relative) &&
+	    !files->hidden) { /* a rule for it is not reported as unused */
+		(void)ignore_rules_match(files->ignore, relative, true);
+		return skip(files, &files->hidden_skips, e.path);
 	}
-	if (lstat(path, &st) != 0)
-		return cannot_read(path, err);
-	if (ignore_rules_match(files->ignore, strchr(name, '/') + 1, S_ISDIR(st.st_mode)))
-		return skip(files, &files->ignored_skips, path);
-	return add_entry(files, path, name, &st, err);
+	if (lstat(e.path, &e.st) != 0)
+		return cannot_read(e.path, err);
+	if (is_ignored(files, &e, relative))
+		return skip(files, &files->ignored_skips, e.path);
+	if (files->is_site && S_ISLNK(e.st.st_mode)) {
+		const char *left_out = follow_link(files, &e, mem);
+
+		if (left_out)
+			return add_note(files, e.path, left_out);
+		if (is_ignored(files, &e, relative)) /* by a rule for directories */
+			return skip(files, &files->ignored_skips, e.path);
+	}
+	if (files->is_site && is_hidden(files, relative))
+		add_note(files, e.path, NULL);
+	return add_entry(files, &e, err);
 }
 
-static bool add_directory(struct upload_files *files, const char *path, const char *name,
-			  struct err *err)
+static bool add_directory(struct upload_files *files, const struct entry *dir, struct err *err)
 {
 	struct dirent **children;
 	bool ok = true;
 	int n;
 
 	if (!files->recursive)
-		return err_set(err, ERR_INVALID, "%s is a directory; use -r to upload it", path);
-	n = scandir(path, &children, NULL, alphasort);
+		return err_set(err, ERR_INVALID, "%s is a directory; use -r to upload it",
+			       dir->path);
+	n = scandir(dir->path, &children, NULL, alphasort);
 	if (n < 0)
-		return cannot_read(path, err);
-	append(files, (struct local_file){ .kind = LOCAL_DIRECTORY, .path = path, .name = name });
+		return cannot_read(dir->path, err);
+	append(files, (struct local_file){
+			      .kind = LOCAL_DIRECTORY, .path = dir->path, .name = dir->name });
 	for (int i = 0; i < n; i++) {
-		ok = ok && add_child(files, path, name, children[i]->d_name, err);
+		ok = ok && add_child(files, dir, children[i]->d_name, err);
 		free(children[i]);
 	}
 	free((void *)children);
@@ -101,11 +195,13 @@ static bool add_link(struct upload_files *files, const char *path, const char *n
 						  .size = (uint64_t)len });
 }
 
-static bool add_entry(struct upload_files *files, const char *path, const char *name,
-		      const struct stat *st, struct err *err)
+static bool add_entry(struct upload_files *files, const struct entry *e, struct err *err)
 {
+	const char *path = e->path, *name = e->name;
+	const struct stat *st = &e->st;
+
 	if (S_ISDIR(st->st_mode))
-		return add_directory(files, path, name, err);
+		return add_directory(files, e, err);
 	if (S_ISLNK(st->st_mode))
 		return add_link(files, path, name, err);
 	if (!S_ISREG(st->st_mode))
@@ -172,7 +268,8 @@ bool upload_files_add(struct upload_files *files, const char *path, const char *
 					 path)
 			       : cannot_read(path, err);
 	if (S_ISDIR(st.st_mode) || (S_ISREG(st.st_mode) && st.st_size > 0))
-		return add_entry(files, path, stream.name, &st, err);
+		return add_entry(
+			files, &(struct entry){ .path = path, .name = stream.name, .st = st }, err);
 	/* Files in /proc have content although their size is 0. */
 	files->one_time |= !S_ISREG(st.st_mode);
 	return append(files, stream);

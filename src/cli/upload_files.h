@@ -24,10 +24,17 @@ struct upload_skips {
 	const char *first;
 };
 
+struct upload_note { /* about an entry of a site */
+	struct upload_note *next;
+	const char *path;
+	const char *left_out; /* why a link is; NULL: it is a hidden entry that is published */
+};
+
 struct upload_files {
 	struct arena *mem;
 	bool recursive; /* directories are allowed */
 	bool hidden;    /* include the entries of directories that start with a dot */
+	bool is_site; /* follow the links that stay inside a directory, and include its .well-known */
 	struct ignore_rules *ignore;
 	off_t stdin_at; /* where stdin is read from; -1: it cannot seek */
 
@@ -35,12 +42,13 @@ struct upload_files {
 	struct local_file *first, *last; /* a directory comes before its entries */
 	uint64_t n_files, bytes;
 	struct upload_skips hidden_skips, ignored_skips;
+	struct upload_note *notes, *last_note;
 	bool has_stream;
 	bool one_time; /* it has a pipe, so it cannot be sent again */
 };
 
 /* Adds a file, a pipe, a directory tree or "-" for stdin, under `name`, or under the last part of its
- * path if that is NULL.  Links inside a directory are added as links. */
+ * path if that is NULL.  Links inside a directory are added as links, except for a site. */
 bool upload_files_add(struct upload_files *files, const char *path, const char *name,
 		      struct err *err) MUST_CHECK;
 

@@ -14,6 +14,7 @@
 #include "cli/commands.h"
 #include "cli/listing.h"
 #include "cli/redirects_note.h"
+#include "cli/site_files_note.h"
 #include "cli/table.h"
 #include "cli/upload_delta.h"
 #include "cli/upload_form.h"
@@ -219,6 +220,7 @@ static bool list_files(const struct adding *a, struct upload *u, struct err *err
 	u->files = (struct upload_files){ .mem = u->send.client->in->mem,
 					  .recursive = is_given(a->in, "recursive"),
 					  .hidden = is_given(a->in, "hidden"),
+					  .is_site = a->version != NULL,
 					  .ignore = a->ignore,
 					  .stdin_at = a->stdin_at };
 	buf_add_str(&query, a->query);
@@ -227,6 +229,8 @@ static bool list_files(const struct adding *a, struct upload *u, struct err *err
 	for (size_t i = 0; i < u->n; i++)
 		if (!upload_files_add(&u->files, u->paths[i], u->names ? u->names[i] : NULL, err))
 			return false;
+	if (a->version && !is_given(a->in, "car"))
+		site_files_note(&u->files);
 	if (a->version && u->files.n_files == 0)
 		return err_set(err, ERR_INVALID, "%s has no files, so nothing was published",
 			       u->paths[0]);

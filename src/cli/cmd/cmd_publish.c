@@ -13,6 +13,7 @@
 #include "cli/listing.h"
 #include "cli/outcome.h"
 #include "cli/redirects_note.h"
+#include "cli/site_files_note.h"
 #include "model/cid.h"
 #include "model/cid_ref.h"
 #include "model/ipns.h"
@@ -88,6 +89,13 @@ static void print_dns_records(const struct publish *p, const char *domain)
 		 p->label.text);
 }
 
+static void print_content_hash(const struct publish *p, const char *domain)
+{
+	say_done(p->in,
+		 "\nTo serve the site as %s, set that ENS name's content hash to:\n  ipns://%s",
+		 domain, text_of(p, p->after, "name"));
+}
+
 static void print_domains(const struct publish *p)
 {
 	const json_t *now = of_site(p->after, "domains"), *earlier = of_site(p->before, "domains");
@@ -103,11 +111,14 @@ static void print_domains(const struct publish *p)
 	}
 	for (size_t i = 0; i < json_array_size(now); i++) {
 		const json_t *domain = json_array_get(now, i);
+		const char *name = text_of(p, domain, "name");
 
 		if (json_is_true(json_object_get(domain, "verified")))
 			say_done(p->in, "Also at %s", text_of(p, domain, "url"));
+		else if (slice_ends_with(slice_str(name), ".eth"))
+			print_content_hash(p, name);
 		else
-			print_dns_records(p, text_of(p, domain, "name"));
+			print_dns_records(p, name);
 	}
 }
 
@@ -286,8 +297,12 @@ static enum exit_code publish_content(struct publish *p)
 			      p->label.text);
 	if (code)
 		return code;
-	if (!S_ISDIR(file.st_mode))
-		redirects_note_pinned(p->client, text_of(p, version_of(p->after, made.cid), "id"));
+	if (!S_ISDIR(file.st_mode)) {
+		const char *id = text_of(p, version_of(p->after, made.cid), "id");
+
+		site_files_note_pinned(p->client, id);
+		redirects_note_pinned(p->client, id);
+	}
 	if (served_number(p->after) == served_number(p->before))
 		say_done(p->in, "The content is unchanged. The site stays at version %lld.",
 			 served_number(p->after));
