@@ -4,6 +4,7 @@
 #include "content/names.h"
 #include "service/documents.h"
 #include "service/follows/ipns_key.h"
+#include "service/follows/ipns_key_import.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -52,6 +52,7 @@ service = declare_dependency(
     'follows/follow.c',
     'follows/follows.c',
     'follows/ipns_key.c',
+    'follows/ipns_key_import.c',
     'follows/notice.c',
     'follows/publish.c',
     'follows/schedule.c',

@@ -2,8 +2,6 @@
 
 #include <assert.h>
 #include <nettle/eddsa.h>
-#include <openssl/err.h>
-#include <openssl/pem.h>
 
 #include "dag/protobuf_wire.h"
 #include "model/time_text.h"
@@ -11,9 +9,6 @@
 /* libp2p's messages PublicKey and PrivateKey, of type Ed25519, up to their data. */
 #define PUBLIC_HEAD  "\x08\x01\x12\x20"
 #define PRIVATE_HEAD "\x08\x01\x12\x40"
-#define HEAD_LEN     4
-#define EXPORT_LEN   (HEAD_LEN + 2 * IPNS_KEY_LEN)
-#define FILE_MAX     16384
 
 #define SIGNATURE_PREFIX "ipns-signature:"
 
@@ -42,50 +37,6 @@ struct slice ipns_key_export(const struct ipns_key *key, struct arena *mem)
 	buf_add(&file, key->seed, IPNS_KEY_LEN);
 	add_public_key(&file, key);
 	return arena_copy(mem, buf_slice(&file));
-}
-
-static bool import_protobuf(struct slice file, struct ipns_key *out)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-
-	if (file.len != EXPORT_LEN)
-		return false;
-	memcpy(out->seed, file.ptr + HEAD_LEN, IPNS_KEY_LEN);
-	return slice_eq(file, ipns_key_export(out, mem));
-}
-
-static bool import_pem(struct slice file, struct ipns_key *out)
-{
-	BIO *text = BIO_new_mem_buf(file.ptr, (int)file.len);
-	char *label = NULL, *header = NULL;
-	size_t seed_len = IPNS_KEY_LEN;
-	EVP_PKEY *key = NULL;
-	uint8_t *der = NULL;
-	long der_len;
-	bool ok;
-
-	/* PEM_read_bio_PrivateKey() would run the key derivation of an encrypted file, at any cost that it names. */
-	if (text && PEM_read_bio(text, &label, &header, &der, &der_len) == 1 &&
-	    strcmp(label, "PRIVATE KEY") == 0)
-		key = d2i_PrivateKey(EVP_PKEY_ED25519, NULL, &(const uint8_t *){ der }, der_len);
-	ok = key && EVP_PKEY_get_id(key) == EVP_PKEY_ED25519 &&
-	     EVP_PKEY_get_raw_private_key(key, out->seed, &seed_len) == 1;
-	EVP_PKEY_free(key);
-	OPENSSL_free(label);
-	OPENSSL_free(header);
-	OPENSSL_free(der);
-	BIO_free(text);
-	ERR_clear_error();
-	return ok;
-}
-
-bool ipns_key_import(struct slice file, struct ipns_key *out, struct err *err)
-{
-	if (file.len <= FILE_MAX && (import_protobuf(file, out) || import_pem(file, out)))
-		return true;
-	return err_set(err, ERR_INVALID,
-		       "the file is not an Ed25519 key as `ipfs key export` writes it; other key "
-		       "types are not supported");
 }
 
 /* ---- records ---- */

@@ -1,5 +1,5 @@
 /*
- * ipns_key.h -- an Ed25519 key of an IPNS name, its file formats, and the records that it signs.  Pure.
+ * ipns_key.h -- an Ed25519 key of an IPNS name, its file, and the records that it signs.  Pure.
  *
  * Source: https://specs.ipfs.tech/ipns/ipns-record/.
  */
@@ -23,9 +23,6 @@ struct ipns_name ipns_key_name(const struct ipns_key *key);
 
 /* The bytes that `ipfs key export` writes by default, in `mem`. */
 struct slice ipns_key_export(const struct ipns_key *key, struct arena *mem);
-
-/* Reads either format of `ipfs key export`.  ERR_INVALID never quotes the file. */
-bool ipns_key_import(struct slice file, struct ipns_key *out, struct err *err) MUST_CHECK;
 
 /* A record that lasts IPNS_LIFETIME_US from `now_us`, in `mem`. */
 struct signed_record ipns_key_sign(const struct ipns_key *key, const struct cid *target,

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "auth/bytes.h"
+#include "service/follows/ipns_key_import.h"
 
 /* The first test key of RFC 8032, section 7.1. */
 #define SEED   "9d61b19deffd5a60ba844af492ec2cc44449c5697b326919703bac031cae7f60"

@@ -9,6 +9,7 @@
 #include "role/api/ipfs_gateway/target.h"
 #include "role/api/v1/follow_json.h"
 #include "service/follows/author.h"
+#include "service/follows/ipns_key_import.h"
 
 /* ---- reading ---- */
 
