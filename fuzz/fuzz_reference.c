@@ -13,6 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct deny_key key, again;
 	struct err err;
 
+	(void)cid_ref_find_link(text, &(struct cid){ 0 });
 	assert(ref.cid.len + ref.path.len <= size);
 	assert(strlen(url) <= size + strlen("https://[]:"));
 	if (deny_key_parse(text, &key, &err)) {

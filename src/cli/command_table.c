@@ -136,7 +136,7 @@ const struct command commands[] = {
 		       { "domain", "HOST", "Also serve the site on this domain; may be repeated. none removes all." },
 		       { "export-key", "FILE", "Write the site's key to a new file, for `ipfs key import`." },
 		       { "import-key", "FILE", "Give a new site the key in a file of `ipfs key export`." },
-		       { "hidden", NULL, "Include files whose names start with a dot; -H for short." },
+		       { "hidden", NULL, "Include files whose names start with a dot; .well-known needs no option." },
 		       { "ignore", "RULE",
 			 "Skip what matches a rule in the syntax of .gitignore; may be repeated." },
 		       { "root", "CID", "The root of a CAR that has several." },
@@ -241,8 +241,8 @@ const struct command commands[] = {
 		       { "timeout", "DURATION", "With --wait: fail after this long. The check continues." } } },
 	{ "pin refs", "REF[/PATH]", "List the IPFS links in a pin's JSON files.",
 	  "A pin does not keep what its files only name, such as the images of an NFT collection. This reads the files "
-	  "that end with .json or have no extension, and lists the root CIDs of their ipfs:// and gateway links. "
-	  "The exit code is 1 if a root has no pin, or a file was skipped.",
+	  "that end with .json or have no extension, and lists the root CIDs of their ipfs:// links, gateway links and bare CIDs. "
+	  "The exit code is 1 if a root has no pin, a link has no valid CID, or a file was skipped.",
 	  cmd_pin_refs, 1, 1, TO_SERVER,
 	  .options = { { "pin", NULL, "Pin the roots that have no pin, with the settings of this pin." },
 		       { "origin", "ADDRESS", "With --pin: a multiaddr or a gateway's URL to fetch them from." } } },

@@ -32,10 +32,44 @@ static void only_a_url_has_a_query_and_escapes(void **state UNUSED)
 	}
 }
 
+#define CID "QmWzwDNQXtG3zSYgjggSP1a2FzQKA5R7aCdnjgHaU5mM3h"
+#define CUT "QmWzwDNQXtG3zSYgjggSP1a2FzQKA5"
+
+static void links_in_metadata_are_told_from_other_text(void **state UNUSED)
+{
+	static const char *const texts[][12] = {
+		[CID_LINK_FOUND] = { CID, " " CID "/2.png", "IPFS://" CID "?a", "ipfs://ipfs/" CID,
+				     "ipfs:/" CID, "dweb:/ipfs/" CID, "/ipfs/" CID, "ipfs/" CID,
+				     "https://example.com/cdn/ipfs/" CID "/5.png",
+				     "https://example.com/ipfs/ipfs/" CID,
+				     "https://" CID ".ipfs.example.com" },
+		[CID_LINK_UNREADABLE] = { CUT, "ipfs://" CUT, "ipfs://", "/ipfs/1.png",
+					  "ipns://example.com", "https://example.com/ipfs/" CUT,
+					  "https://" CUT ".ipfs.example.com" },
+		[CID_LINK_NONE] = { "", "baffled", "IPFS: a kite", "ipfs/kubo",
+				    "https://github.com/ipfs/kubo", "https://docs.ipfs.tech/",
+				    "https://example.com/a?b=/ipfs/" },
+	};
+
+	for (size_t link = 0; link < ARRAY_LEN(texts); link++) {
+		for (const char *const *text = texts[link]; *text; text++) {
+			char found[CID_TEXT_MAX];
+			struct cid cid;
+
+			assert_int_equal(cid_ref_find_link(slice_str(*text), &cid), link);
+			if (link != CID_LINK_FOUND)
+				continue;
+			cid_text(&cid, 0, found);
+			assert_string_equal(found, CID);
+		}
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(only_a_url_has_a_query_and_escapes),
+		cmocka_unit_test(links_in_metadata_are_told_from_other_text),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

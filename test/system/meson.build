@@ -58,6 +58,7 @@ foreach name, t : {
   'publish_rules': ['publish_test.py', ['Rules'], ['more']],
   'publish_mishaps': ['publish_test.py', ['Mishaps'], ['once', 'more']],
   'publish_records': ['publish_test.py', ['Records', 'Isolated'], ['once', 'more']],
+  'publish_folders': ['publish_folders_test.py', [], ['once', 'more']],
   'publish_cluster': ['publish_test.py', ['Cluster'], ['more']],
   'attention_offsite': ['attention_test.py', ['Offsite'], ['once', 'more']],
   'attention_sites': ['attention_test.py', ['Sites'], ['once', 'more']],
@@ -212,6 +213,7 @@ endforeach
 foreach name, t : {
   'access': ['access_test.py', [], []],
   'cli_tasks': ['cli_tasks_test.py', [], ['once', 'more']],
+  'cli_readers': ['cli_readers_test.py', [], ['once', 'more']],
   'cli_terminal': ['cli_terminal_test.py', [], ['more']],
   'console_routes': ['console_routes_test.py', ['Routes'], ['once']],
   'console_routes_on_cluster': ['console_routes_test.py', ['OnCluster'], ['once', 'full']],

@@ -1,6 +1,7 @@
 /* `pinfold pin refs`: the IPFS links in a pin's JSON files, such as the images of an NFT collection. */
 #include <inttypes.h>
 #include <strings.h>
+#include <sys/param.h>
 
 #include "base/map.h"
 #include "base/text_input.h"
@@ -14,7 +15,9 @@
 #include "model/pin_settings.h"
 #include "json/json_reader.h"
 
-#define FILE_MAX (16 << 20)
+#define FILE_MAX       (16 << 20)
+#define PIECES_MAX     4   /* of 64 bytes each, up to the end of the CID */
+#define LINK_SHOWN_MAX 200 /* bytes */
 
 struct root {
 	struct cid cid;
@@ -28,7 +31,7 @@ struct search {
 	struct map roots;   /* of struct root, by the CID of version 1 */
 	struct map entries; /* of struct entry, by CID, in the order of their visits */
 	const char *path;   /* that is being read */
-	uint64_t n_files, n_unread;
+	uint64_t n_files, n_unread, n_bad_links;
 };
 
 struct entry {
@@ -36,23 +39,50 @@ struct entry {
 	bool is_directory;
 };
 
+static void add_root(struct search *s, const struct cid *cid)
+{
+	const struct cid v1 = cid_as_v1(cid);
+	struct root *root = map_ensure(&s->roots, cid_slice(&v1), sizeof(*root));
+
+	if (root->n_links == 0)
+		*root = (struct root){ .cid = *cid, .first_file = s->path };
+	root->n_links++;
+}
+
 static void add_link(struct search *s, struct slice text)
 {
-	struct root *root;
-	struct cid cid, v1;
-	struct cid_ref ref;
+	struct arena *mem = s->client->in->mem;
+	struct cid cid;
+	const enum cid_link link = cid_ref_find_link(text, &cid);
 
-	text = text_trim(text);
-	if (slice_starts_with(text, "ipfs://ipfs/")) /* a common mistake in token metadata */
-		text = SLICE_OF(text.ptr + strlen("ipfs:/"), text.len - strlen("ipfs:/"));
-	ref = cid_ref_split(text);
-	if (ref.cid.ptr == text.ptr || !cid_parse(ref.cid, &cid, NULL, &(struct err){ 0 }))
+	if (link == CID_LINK_FOUND)
+		add_root(s, &cid);
+	if (link != CID_LINK_UNREADABLE)
 		return;
-	v1 = cid_as_v1(&cid);
-	root = map_ensure(&s->roots, cid_slice(&v1), sizeof(*root));
-	if (root->n_links == 0)
-		*root = (struct root){ .cid = cid, .first_file = s->path };
-	root->n_links++;
+	s->n_bad_links++;
+	(void)fprintf(stderr, "warning: /%s has a link without a valid CID: %s\n",
+		      text_cleaned(s->path, mem),
+		      text_cleaned(arena_printf(mem, "%.*s", (int)MIN(text.len, LINK_SHOWN_MAX),
+						(const char *)text.ptr),
+				   mem));
+}
+
+/* Cardano's metadata cuts a long text into an array of pieces.  Returns how many items from `first`
+ * on form a link, or 0.  It takes the fewest, because the next item may be another link. */
+static size_t add_link_in_pieces(struct search *s, const json_t *array, size_t first)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	struct cid cid;
+
+	for (size_t n = 0; n < PIECES_MAX && json_is_string(json_array_get(array, first + n));
+	     n++) {
+		buf_add_slice(&text, json_slice(json_array_get(array, first + n)));
+		if (cid_ref_find_link(buf_slice(&text), &cid) == CID_LINK_FOUND) {
+			add_root(s, &cid);
+			return n + 1;
+		}
+	}
+	return 0;
 }
 
 static void add_links(struct search *s, json_t *document)
@@ -64,8 +94,13 @@ static void add_links(struct search *s, json_t *document)
 
 		if (json_is_string(value))
 			add_link(s, json_slice(value));
-		if (json_is_array(value))
-			json_array_extend(values, value);
+		for (size_t k = 0; k < json_array_size(value);) {
+			const size_t n = add_link_in_pieces(s, value, k);
+
+			if (n == 0)
+				json_array_append(values, json_array_get(value, k));
+			k += MAX(n, 1);
+		}
 		for (void *at = json_object_iter(value); at; at = json_object_iter_next(value, at))
 			json_array_append(values, json_object_iter_value(at));
 	}
@@ -237,7 +272,7 @@ static enum exit_code report(struct search *s)
 		stderr, "Found links to %s in %s. Without a pin: %" PRIu64 ".%s\n",
 		counted(s->roots.n, "root").text, counted(s->n_files, "JSON file").text, n_unpinned,
 		n_unpinned > 0 && !is_given(s->client->in, "pin") ? " Add --pin to pin them." : "");
-	return n_unpinned + s->n_unread > 0 ? EXIT_FAILED : EXIT_DONE;
+	return n_unpinned + s->n_unread + s->n_bad_links > 0 ? EXIT_FAILED : EXIT_DONE;
 }
 
 enum exit_code cmd_pin_refs(struct invocation *in)
