@@ -264,8 +264,8 @@ static enum importance importance_of(const struct table *t, size_t column)
 					     "IN/OUT",     "USED",    "PEPPER",  "PRIORITY",
 					     "REQUESTS/S", "MAX TTL", "CHECKED", "PROVIDER",
 					     "METHOD" };
-	static const char *const major[] = { "OWNER", "NAME",   "STATUS",  "STATE", "MAX BYTES",
-					     "ERROR", "RESULT", "BALANCE", "SERIAL" };
+	static const char *const major[] = { "OWNER",     "NAME",  "STATUS", "STATE",   "BYTES",
+					     "MAX BYTES", "ERROR", "RESULT", "BALANCE", "SERIAL" };
 	const char *head = t->head.cells[column];
 
 	if (!t->filled[column])

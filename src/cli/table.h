@@ -15,7 +15,7 @@
 #include "base/counted.h"
 #include "base/size_text.h"
 
-#define TABLE_COLUMNS_MAX 16
+#define TABLE_COLUMNS_MAX 17
 #define TABLE_PIECE_LEN   (TABLE_COLUMNS_MAX + 1) /* the widths, and which columns were shown */
 
 enum tone { TONE_PLAIN, TONE_GOOD, TONE_BUSY, TONE_BAD, TONE_FAINT };

@@ -5,6 +5,7 @@ import fcntl
 import json
 import os
 import pty
+import re
 import struct
 import subprocess
 import termios
@@ -78,6 +79,28 @@ class Terminal(servers.Story):
         self.assertIn("1 of 2, at least 1", self.shown("pin", "get", self.cid, "--owner", "acme"))
         self.assertRegex(self.p.cli("peer", "ls").stdout, "NO +PEER +NAME +ZONE +TAGS +STATE +WISH +COPIES")
         self.assertIn(" 1/1-2 ", self.p.cli("pin", "ls", "--owner", "acme").stdout)
+
+    def test_invoices_keep_their_dates_whole(self):
+        self.p.cli("price", "set", "flat", "--currency", "USD", "--rate", "0", "--minimum", "3100000")
+        self.p.cli("price", "assign", "flat", "--owner", "a-long-customer")
+        made = json.loads(self.p.cli("invoice", "issue", "--owner", "a-long-customer", "--json").stdout)
+        for scope in (["--all-owners"], ["--owner", "a-long-customer"]):
+            shown = self.shown("invoice", "ls", *scope)
+            self.assertRegex(shown, f"{made['number']} .* {made['date']} +{made['due']} +{made['total']} ")
+            self.assertLessEqual(max(map(len, shown.splitlines())), 80)
+
+    def test_owners_are_listed_with_their_usage(self):
+        self.p.cli("owner", "set", "acme", "--max-pins", "9", "--max-bytes", "1GiB")
+        until(lambda: re.search(r"acme .* 1 +9 +7 B +1.0 GiB", self.shown("owner", "ls")), "the usage is shown", 10)
+        self.assertRegex(self.p.cli("owner", "ls").stdout, "OWNER +DISABLED +REPLICAS .* GATEWAY\n")
+        listed = map(json.loads, self.p.cli("owner", "ls", "--json").stdout.splitlines())
+        self.assertEqual(next(owner for owner in listed if owner["owner"] == "acme")["bytes"], 7)
+
+    def test_a_mistyped_name_is_not_explained_as_a_cid(self):
+        for command in ("pin get", "pin rm", "pin wait", "cat"):
+            said = self.p.cli(*command.split(), "fotos", code=1).stderr
+            self.assertEqual(said, 'pinfold: no pin is named "fotos". List the pins with `pinfold pin ls`.\n')
+            self.assertIn("base32", self.p.cli(*command.split(), self.cid[:-2] + "1a", code=1).stderr)
 
     def test_an_unknown_owner_is_named_and_empty_days_are_left_out(self):
         said = self.p.cli("pin", "ls", "--owner", "acm")

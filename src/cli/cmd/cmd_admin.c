@@ -138,10 +138,48 @@ static const struct column owner_columns[] = {
 	{ "OFF-SITE", "offsite", COLUMN_TEXT }, /* not in the released columns of `owner ls` */
 };
 
+static void sum_pins(struct client *client, json_t *page)
+{
+	const json_t *owners = json_object_get(page, "owners");
+
+	for (size_t i = 0; i < json_array_size(owners) && !client->json; i++) {
+		json_t *owner = json_array_get(owners, i),
+		       *by_status = json_object_get(owner, "pins");
+		json_int_t sum = 0;
+
+		for (void *at = json_object_iter(by_status); at;
+		     at = json_object_iter_next(by_status, at))
+			sum += json_integer_value(json_object_iter_value(at));
+		json_object_set_new(owner, "pins", json_integer(sum));
+	}
+}
+
+/* A terminal gets each usage beside its limit.  A pipe keeps the released columns. */
 enum exit_code cmd_owner_ls(struct invocation *in)
 {
-	return list(in, "/v1/owners", "owners", owner_columns,
-		    ARRAY_LEN(owner_columns) - !stdout_is_terminal());
+	CLEANUP(client_close) struct client client = { 0 };
+	const enum exit_code code = client_open(in, &client);
+	struct column columns[ARRAY_LEN(owner_columns) + 2];
+	size_t n = 0;
+
+	if (code)
+		return code;
+	if (!stdout_is_terminal() && !client.json)
+		return print_pages(&client, "/v1/owners", "owners", owner_columns,
+				   ARRAY_LEN(owner_columns) - 1);
+	for (size_t i = 0; i < ARRAY_LEN(owner_columns); i++) {
+		if (strcmp(owner_columns[i].name, "max_pins") == 0)
+			columns[n++] = (struct column){ .head = ">PINS",
+							.name = "pins",
+							.kind = COLUMN_TEXT };
+		if (strcmp(owner_columns[i].name, "max_bytes") == 0)
+			columns[n++] = (struct column){ .head = ">BYTES",
+							.name = "bytes",
+							.kind = COLUMN_SIZE };
+		columns[n++] = owner_columns[i];
+	}
+	return print_prepared_pages(&client, "/v1/owners?usage=true", "owners", columns, n,
+				    sum_pins);
 }
 
 static enum exit_code check_owners(const struct invocation *in)

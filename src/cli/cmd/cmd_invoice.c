@@ -104,8 +104,8 @@ static enum exit_code show_invoices(struct client *client, const json_t *reply)
 {
 	static const struct column columns[] = {
 		{ "!NUMBER", "number" },   { "OWNER", "owner" },       { "KIND", "kind" },
-		{ "STATUS", "status" },    { "DATE", "date" },         { "DUE", "due" },
-		{ "TOTAL", "total" },      { "CURRENCY", "currency" }, { "PROVIDER", "provider" },
+		{ "STATUS", "status" },    { "!DATE", "date" },        { "!DUE", "due" },
+		{ "!TOTAL", "total" },     { "CURRENCY", "currency" }, { "PROVIDER", "provider" },
 		{ ">BALANCE", "balance" }, { ">SERIAL", "serial" },
 	};
 	static const char *const csv[] = {

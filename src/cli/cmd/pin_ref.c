@@ -234,6 +234,21 @@ static enum exit_code by_name(struct client *client, const char *name, const cha
 	return code || json_array_size(pins) == 0 ? code : pin_ref_only_one(client, name, pins, id);
 }
 
+/* Whether the user may have meant a CID or a link to one. */
+static bool may_mean_cid(const char *ref)
+{
+	const struct slice cid = cid_ref_split(slice_str(ref)).cid;
+
+	return cid.len < strlen(ref) || cid_ref_resembles_cid(cid) || !can_be_name(ref);
+}
+
+static enum exit_code no_such_name(struct client *client, const char *name)
+{
+	fprintf(stderr, "pinfold: no pin is named \"%s\". List the pins with `pinfold pin ls`.\n",
+		text_cleaned(name, client->in->mem));
+	return EXIT_FAILED;
+}
+
 /* It may be a mistyped CID, so the reason why it is none is shown too. */
 static enum exit_code not_found(struct client *client, const char *ref)
 {
@@ -241,6 +256,8 @@ static enum exit_code not_found(struct client *client, const char *ref)
 	struct err why = { 0 };
 	struct cid cid;
 
+	if (!may_mean_cid(ref))
+		return no_such_name(client, ref);
 	(void)(cid_parse(cid_ref_split(slice_str(ref)).cid, &cid, NULL, &why) &&
 	       cid_check_pinnable(&cid, &why));
 	fprintf(stderr, "pinfold: no pin is named \"%s\", and it is not a pin id or a CID: %s\n",
@@ -261,6 +278,8 @@ static enum exit_code find_id(struct client *client, const char *ref, enum ref_u
 	code = by_name(client, ref, id);
 	if (code || *id)
 		return code;
+	if (!may_mean_cid(ref))
+		return no_such_name(client, ref);
 	code = by_cid(client, ref, use, id, kept); /* the server says why it is no CID */
 	if (code == EXIT_FAILED)
 		fprintf(stderr, "No pin is named \"%s\" either.\n",
