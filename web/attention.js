@@ -12,9 +12,20 @@ const SHOWN = 5;
 /** @type {Record<Item['severity'], 'bad' | 'warn' | 'info'>} */
 const TONES = { critical: 'bad', warning: 'warn', info: 'info' };
 const OVERDUE_PAGE = '#/billing/invoices?status=past_due';
+/** The pages that stand for an owner's commands. The first match counts. */
+const OWN_PAGES = [
+  { command: 'pinfold usage', href: '#/usage', text: 'Show usage' },
+  { command: 'pinfold invoice', href: '#/usage', text: 'Show invoices' },
+  { command: 'pinfold follow', href: '#/sites', text: 'Show sites' },
+  { command: 'pinfold webhook', href: '#/access/webhooks', text: 'Show webhooks' },
+  { command: 'pinfold pin ls --removed', href: '#/removed', text: 'Show removed pins' },
+  { command: 'pinfold pin ls --status failed', href: '#/pins?status=failed', text: 'Show failed pins' },
+  { command: 'pinfold pin', href: '#/pins', text: 'Show pins' },
+  { command: 'pinfold get', href: '#/pins', text: 'Show pins' },
+];
 
 /** @param {string} text A sentence with commands in backticks. */
-const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', {}, part) : part));
+export const withCode = (text) => text.split('`').map((part, i) => (i % 2 ? h('code', {}, part) : part));
 
 /** @param {Item['affected'][number]} subject */
 function subjectName({ type, id, owner, cid = '', name }) {
@@ -30,10 +41,11 @@ const subjectLine = (subject, ofService) => h('li', {}, subjectName(subject),
 
 /** A page of the console that does the work of the item's command. @param {Item} item @param {boolean} ofService */
 function pageLink({ code, command }, ofService) {
-  if (!ofService && command.startsWith('pinfold usage')) return h('a', { href: '#/usage' }, 'Show usage');
+  const own = !ofService && OWN_PAGES.find((page) => command.startsWith(page.command));
   if (code === 'invoices_overdue' && isSeller()) return h('a', { href: OVERDUE_PAGE }, 'Show overdue invoices');
-  if (code !== 'pins_failed' || (ofService && !seesAllPins())) return false;
-  return h('a', { href: withQuery('#/pins', { status: 'failed', all: ofService || undefined }) }, 'Show failed pins');
+  if (own) return h('a', { href: own.href }, own.text);
+  if (code !== 'pins_failed' || !seesAllPins()) return false;
+  return h('a', { href: withQuery('#/pins', { status: 'failed', all: true }) }, 'Show failed pins');
 }
 
 /** @param {Item} item @param {boolean} ofService */

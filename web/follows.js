@@ -76,7 +76,7 @@ export function followsPage({ signal }) {
     const page = await get('/v1/follows', signal, { cursor });
     listed = page.follows;
     return [page.follows, page.next];
-  }, (follows) => (follows.length === 0 ? empty('No names are followed', 'Publish a site, or follow a name.') : table(follows, [
+  }, (follows) => (follows.length === 0 ? empty('No sites yet', 'Publish a site, or follow a name.') : table(follows, [
     ['Name', (entry) => [entry.site ? siteCell(entry, entry.site) : h('strong', {}, shown(entry.name, '–', 70)),
       entry.error && h('small', { class: 'line' }, capitalized(entry.error))], 'wide'],
     ['Status', (entry) => badge(entry.status)],
@@ -88,7 +88,7 @@ export function followsPage({ signal }) {
     can('pins:write') && ['Actions', (entry) => actions(entry, view.refresh), 'row-actions'],
   ])), { everyMs: 3000 });
   return [
-    pageHeader('Names', 'Your sites, and IPNS and DNSLink names whose target stays pinned.',
+    pageHeader('Sites', 'Your sites, and IPNS and DNSLink names whose target stays pinned.',
       can('pins:write') && [button('Follow a name',
         async () => await follow(visibilityField(await readGateway()), listed) && view.refresh()),
       button('Publish a site', async () => await publish(undefined, listed) && view.refresh(), { class: 'primary' })]),

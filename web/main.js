@@ -33,7 +33,7 @@ import { button, empty, pageHeader } from './widgets.js';
 const SECTIONS = [
   { name: 'overview', icon: 'home', needs: 'status:read', page: overviewPage },
   { name: 'pins', icon: 'folder', needs: 'pins:read', page: pinsPage, detail: pinPage },
-  { name: 'names', icon: 'link', needs: 'pins:read', page: followsPage },
+  { name: 'sites', icon: 'link', needs: 'pins:read', page: followsPage },
   { name: 'removed', icon: 'trash', needs: 'pins:read', page: removedPage },
   { name: 'nodes', icon: 'server', needs: 'cluster:read', page: nodesPage },
   { name: 'system', icon: 'box', needs: 'cluster:read', page: systemPage },

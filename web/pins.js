@@ -1,5 +1,6 @@
 // The list of pins.  It holds one page at a time, so its cost does not depend on the number of pins.
 import { ApiError, call, get, path, pinPages, withQuery } from './api.js';
+import { withCode } from './attention.js';
 import { choice, field, messageOf, toast, valuesOf } from './dialog.js';
 import { h, update } from './dom.js';
 import { pinIcon } from './file_icon.js';
@@ -138,8 +139,9 @@ function results(filter, signal, { cursors, onTurn, onPage }) {
 /** A tenant starts on this page, and must not miss what the overview warns of. @param {AbortSignal} signal */
 async function tenantNotices(signal) {
   const { items } = await get('/v1/attention', signal);
-  return [can('billing:read') && await debtNotice(signal), items.some((item) => item.severity !== 'info') &&
-    notice(['Something needs your attention. ', h('a', { href: '#/overview' }, 'Show it')])];
+  const [first, ...others] = items.filter((item) => item.severity !== 'info');
+  return [can('billing:read') && await debtNotice(signal), first && notice([withCode(first.message), ' ',
+    h('a', { href: '#/overview' }, others.length > 0 ? `Show details and ${others.length} more` : 'Show details')])];
 }
 
 /** @param {Visit} visit */

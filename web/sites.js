@@ -68,12 +68,16 @@ export const exportKey = ({ label }) => confirmDialog('Export the key',
 export function siteCell({ name: key }, site) {
   /** @param {string} href @param {string} text */
   const link = (href, text) => h('a', { href, target: '_blank', rel: 'noopener noreferrer' }, text);
+  /** @param {string} domain */
+  const howToVerify = (domain) => (domain.endsWith('.eth') ? [`Set the content hash of ${domain} to `, h('code', {}, `ipns://${key}`)] : [
+    `Point ${domain} at ${site.gateway_host ?? 'the gateway'}, and set the TXT record of `, h('code', {}, `_dnslink.${domain}`), ' to ',
+    h('code', {}, `dnslink=/ipns/${key}`)]);
   return [
-    h('strong', {}, link(site.url, site.label)),
+    h('strong', {}, site.label),
+    h('small', { class: 'line' }, link(site.url, site.url)),
     site.hidden_by && h('small', { class: 'line' },
       site.hidden_by === 'ban' ? 'An operator keeps this owner off the gateway.' : 'This version has opted out of the gateway.'),
-    site.domains.map(({ name, url, verified, error }) => h('small', { class: 'line' }, verified ? link(url, name) : [
-      `Point ${name} at ${site.gateway_host ?? 'the gateway'}, and set the TXT record of `, h('code', {}, `_dnslink.${name}`), ' to ',
-      h('code', {}, `dnslink=/ipns/${key}`), error ? `. ${capitalized(error)}.` : '.'])),
+    site.domains.map(({ name, url, verified, error }) => h('small', { class: 'line' },
+      verified ? link(url, name) : [howToVerify(name), error ? `. ${capitalized(error)}.` : '.'])),
   ];
 }

@@ -50,7 +50,7 @@ function cancel(job, name) {
     return toast(`Cancelled the upload of ${name}.`);
   }
   if (job.query.replace) return toast(`${name} is already sent. To go back, restore the old version under Removed.`, 'bad');
-  if (job.query.publish) return toast(`${name} is already sent. To go back, roll the site back under Names.`, 'bad');
+  if (job.query.publish) return toast(`${name} is already sent. To go back, roll the site back under Sites.`, 'bad');
   toast(`${name} is already sent. Its pin will be removed.`);
   job.onDone = (pin) => callPin('DELETE', { ...pin, owner: job.owner }).then(() => {
     dropUploads([job]);

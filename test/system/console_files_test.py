@@ -86,7 +86,9 @@ class Files(ConsoleStory):
         self.p.ask("GET", f"/v1/pins/{pin['id']}/content", key=self.key)
         until(lambda: self.p.ask("GET", "/v1/usage/traffic", key=self.key).json["total"], "the download is counted")
         draft = self.p.ask("GET", "/v1/invoices/preview", key=self.key).json
-        self.enter("Show it")  # the list of pins says that something needs attention
+        self.enter()
+        self.see("This owner is suspended. Ask the operator")
+        self.follow("Show details")
         for text in ("Quota: 1 MiB", "Traffic this month2 KiB", "Cap: 1 GiB", f"Next invoice{draft['total']} USD"):
             self.see(text)
         self.see("suspended", self.card("Needs attention"))
@@ -97,12 +99,22 @@ class Files(ConsoleStory):
         self.see("Downloads2 KiB", self.card("Traffic"))
         self.check("tenant-usage")
 
+    def test_a_tenant_gets_a_page_instead_of_a_command(self) -> None:
+        self.pinned("only one")
+        self.p.cli("owner", "set", self.owner, "--max-pins", "1")
+        until(lambda: self.p.ask("GET", "/v1/attention", key=self.key).json["items"], "the quota is reported")
+        self.enter("Overview")
+        self.see("reached its quota", self.card("Needs attention"))
+        expect(self.card("Needs attention")).not_to_contain_text("pinfold ")
+        self.follow("Show pins")
+        self.see("only one")
+
     def end_session(self) -> None:
         for session in self.p.ask("GET", "/v1/sessions", key=self.key).json["sessions"]:
             self.p.ask("DELETE", f"/v1/sessions/{session['id']}", key=self.key)
 
     def test_an_ended_session_keeps_the_open_form(self) -> None:
-        self.enter("Names")
+        self.enter("Sites")
         self.click("Follow a name")
         self.dialog.get_by_label("Name", exact=True).fill("typed.example")
         self.end_session()
@@ -284,7 +296,7 @@ class Files(ConsoleStory):
         self.submit("Review", closes=False, CIDs=f'{{"cid": "{cid_of("listed")}", "gateway": "on"}}')
         self.submit("Add")
         self.assertEqual([pin["meta"] for pin in self.pins(self.owner)], [{"pinfold.gateway": "off"}])
-        self.follow("Names")
+        self.follow("Sites")
         self.click("Follow a name")
         expect(self.dialog.get_by_role("switch")).not_to_be_checked()
         self.dialog.get_by_role("switch").check()
@@ -295,7 +307,7 @@ class Files(ConsoleStory):
     def test_a_name_that_has_opted_out_is_shown_so_and_can_be_published(self) -> None:
         name = self.kubos[0].id
         made = self.p.ask("POST", "/v1/follows", {"name": name, "pin": {"gateway": "off"}}, self.key).json
-        self.enter("Names")
+        self.enter("Sites")
         expect(self.page.locator("tbody tr")).to_have_count(1)
         self.click("Follow a name")
         self.dialog.get_by_label("Name", exact=True).fill(made["name"])
@@ -326,7 +338,7 @@ class Files(ConsoleStory):
         self.click("Sign out")
         self.see("2 uploads have not finished", self.dialog)
         self.submit("Cancel")
-        self.follow("Names")
+        self.follow("Sites")
         self.p.process.send_signal(signal.SIGCONT)
         self.see("2 uploads finished", self.tray)
         self.assertEqual([pin["name"] for pin in self.pins(self.owner)], ["small.txt", "large.txt"])

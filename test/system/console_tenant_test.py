@@ -268,12 +268,14 @@ class Tenant(ConsoleStory):
         page = self.dir / "page.html"
         page.write_text("second version")
         first = self.kubos[0].put_block(b"first version")
-        self.enter("Names")
+        self.enter("Sites")
         self.click("Publish a site")
         self.check("publish")
         self.submit("Publish", Name="docs", CID=first, Domains="site.example")
         expect(self.row("docs")).to_contain_text("dnslink=/ipns/k51")
         until(lambda: self.p.ask("GET", "/v1/follows/docs", key=self.key).json.get("cid") == first, "it is served")
+        address = self.p.ask("GET", "/v1/follows/docs", key=self.key).json["site"]["url"]
+        expect(self.row("docs").get_by_role("link", name=address, exact=True)).to_be_visible()
         self.click("Update docs")
         self.dialog.locator("input[type=file]").first.set_input_files(page)
         self.submit("Publish")
@@ -286,7 +288,7 @@ class Tenant(ConsoleStory):
 
     def test_a_name_is_followed(self) -> None:
         self.kubos[0].put_block(b"the site")
-        self.enter("Names")
+        self.enter("Sites")
         self.click("Follow a name")
         self.submit("Follow", Name="site.example", Tags="web")
         expect(self.row("site.example")).to_contain_text("Pinned")
