@@ -448,7 +448,7 @@ class Psa(unittest.TestCase):
             pin = self.add({"cid": cid_of(f"{self.owner} bytes {i}")})
             self.probe.until(lambda: self.ask("GET", f"/pins/{pin['requestid']}").json["status"] == "pinned", "it is pinned")
         self.assertEqual(self.ask("GET", "/v1/usage").json["bytes"], 2 * size)
-        for bound, refused in ((2 * size + 1, False), (2 * size, True), (2 * size - 1, True), (1, True), (0, False)):
+        for bound, refused in ((2 * size + 1, False), (2 * size, True), (2 * size - 1, True), (size, True), (1, True), (0, False)):
             self.assertEqual(self.ask("PATCH", f"/v1/owners/{self.owner}", {"max_bytes": bound}).status, 200)
             self.probe.fail(2, "clock")  # what is known of an owner's usage is a second old at most
             body = {"cid": cid_of(f"{self.owner} bound {bound}"), "meta": {"test": "queued"}}  # of no size
@@ -456,9 +456,13 @@ class Psa(unittest.TestCase):
             self.assertEqual(reply.status, 409 if refused else 202, bound)
             if refused:
                 self.assertEqual(reply.reason, "INSUFFICIENT_FUNDS")
-                self.assertEqual(self.ask("POST", f"/pins/{pin['requestid']}", body).status, 409, "a replacement brings bytes too")
+            if 0 < bound <= size:
+                self.assertEqual(self.ask("POST", f"/pins/{pin['requestid']}", body).status, 409, "the other pin fills the quota")
             lines = self.ask("POST", "/v1/bulk/create", raw=json.dumps({**body, "cid": cid_of(f"{self.owner} line {bound}")})).lines
             self.assertEqual([line["status"] for line in lines], [409 if refused else 202], bound)
+        self.assertEqual(self.ask("PATCH", f"/v1/owners/{self.owner}", {"max_bytes": size + 1}).status, 200)
+        self.probe.fail(2, "clock")
+        self.assertEqual(self.ask("POST", f"/pins/{pin['requestid']}", body).status, 202, "the replaced pin is credited")
 
     def test_content_on_the_deny_list_is_refused(self):
         self.assertEqual(self.ask("POST", "/v1/deny", {"cid": V0, "reason": "court order"}).status, 201)
