@@ -183,6 +183,16 @@ bool upload_files_fit(struct upload *u, uint64_t bytes)
 	return upload_is_running(u);
 }
 
+/* A link's holder gets no more room than the link lets it store, whatever length it announces. */
+static bool body_fits_quota(struct upload *u, uint64_t bytes)
+{
+	const uint64_t max = u->request.options.max_file_bytes;
+
+	if (max > 0 && bytes > max && bytes - max > UPLOAD_ENTRIES_FREE)
+		bytes = max + UPLOAD_ENTRIES_FREE;
+	return upload_fits_quota(u, bytes);
+}
+
 bool upload_fits(struct upload *u, uint64_t bytes)
 {
 	const uint64_t framing_max = (uint64_t)16 << 20; /* the names and boundaries of a form */
@@ -190,7 +200,7 @@ bool upload_fits(struct upload *u, uint64_t bytes)
 	if (bytes > framing_max && !upload_files_fit(u, bytes - framing_max))
 		return false;
 	if (bytes <= u->request.max_bytes)
-		return upload_fits_quota(u, bytes);
+		return body_fits_quota(u, bytes);
 	upload_refuse(u, UPLOAD_TOO_LARGE,
 		      arena_printf(u->mem, "the upload is larger than %llu bytes (upload.max_size)",
 				   (unsigned long long)u->request.max_bytes));
@@ -483,7 +493,7 @@ static bool claim_quota(struct upload *u, struct err *err)
 					  .replaced = r->options.replaced };
 	if (!upload_claim_open(&u->claim, r->options.ask.key, err))
 		return false;
-	upload_fits_quota(u, r->announced_bytes);
+	body_fits_quota(u, r->announced_bytes);
 	return true;
 }
 

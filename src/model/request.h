@@ -77,6 +77,9 @@ struct fact {
  * releases older content, or a restore, which reuses blocks that no scrub has covered. */
 #define CREATE_READ_FIRST "read first"
 
+/* The `reason` of the end of a request that was never live, and only lets a refused upload be unpinned. */
+#define END_UPLOAD_REFUSED "its upload was refused"
+
 enum request_life {
 	REQUEST_ABSENT, /* no creation row (yet): does not exist */
 	REQUEST_LIVE,

@@ -19,29 +19,49 @@ bool store_kept_row(struct store *store, struct slice owner, struct ulid id, str
 	return true;
 }
 
-/* All reads are by key, because a range read can wait for a frozen database node. */
-bool store_find_kept(struct store *store, const struct owner_pin *pin, struct arena *mem,
-		     const struct owner_pin **out, struct err *err)
-{
-	struct owner_pin at = *pin;
+struct chain_walk {
+	struct owner_pin at;
+	unsigned steps;
+};
 
+/* The next older kept row, or NULL.  All reads are by key, because a range read can wait for a frozen
+ * database node. */
+static bool next_kept(struct store *store, struct chain_walk *walk, struct arena *mem,
+		      const struct owner_pin **out, struct err *err)
+{
 	*out = NULL;
-	for (unsigned i = 0; i < CHAIN_MAX; i++) {
+	while (!*out && walk->steps++ < CHAIN_MAX) {
 		const struct fact *creation;
 		const struct owner_pin *old;
-		bool lost;
 
-		if (!store_creation(store, &at, mem, &creation, err))
+		if (!store_creation(store, &walk->at, mem, &creation, err))
 			return false;
 		if (!creation || ulid_is_zero(&creation->replaces))
 			return true;
-		if (!store_kept_row(store, at.owner, creation->replaces, mem, &old, err))
+		if (!store_kept_row(store, walk->at.owner, creation->replaces, mem, &old, err))
 			return false;
 		if (!old) { /* a request that was replaced with the same CID has no row */
-			at.request_id = creation->replaces;
+			walk->at.request_id = creation->replaces;
 			continue;
 		}
-		if (ulid_cmp(&old->replaced_by, &at.request_id) != 0)
+		if (ulid_cmp(&old->replaced_by, &walk->at.request_id) != 0)
+			return true;
+		walk->at = *old;
+		*out = old;
+	}
+	return true;
+}
+
+bool store_find_kept(struct store *store, const struct owner_pin *pin, struct arena *mem,
+		     const struct owner_pin **out, struct err *err)
+{
+	struct chain_walk walk = { .at = *pin };
+	const struct owner_pin *old;
+	bool lost;
+
+	*out = NULL;
+	while (next_kept(store, &walk, mem, &old, err)) {
+		if (!old)
 			return true;
 		if (old->copies > 0) {
 			*out = old;
@@ -51,9 +71,20 @@ bool store_find_kept(struct store *store, const struct owner_pin *pin, struct ar
 			return false;
 		if (lost && !*out)
 			*out = old;
-		at = *old;
 	}
-	return true;
+	return false;
+}
+
+bool store_kept_bytes(struct store *store, const struct owner_pin *pin, struct arena *mem,
+		      uint64_t *out, struct err *err)
+{
+	struct chain_walk walk = { .at = *pin };
+	const struct owner_pin *old;
+
+	for (*out = 0; next_kept(store, &walk, mem, &old, err); *out += old->size)
+		if (!old)
+			return true;
+	return false;
 }
 
 static bool read_request(struct store *store, struct request_ref ref, struct arena *mem,

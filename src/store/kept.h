@@ -19,6 +19,10 @@ bool store_kept_row(struct store *store, struct slice owner, struct ulid id, str
 bool store_find_kept(struct store *store, const struct owner_pin *pin, struct arena *mem,
 		     const struct owner_pin **out, struct err *err) MUST_CHECK;
 
+/* The size of all content that is kept until `pin` is pinned. */
+bool store_kept_bytes(struct store *store, const struct owner_pin *pin, struct arena *mem,
+		      uint64_t *out, struct err *err) MUST_CHECK;
+
 struct request_ref {
 	struct slice cid, owner;
 	struct ulid id;

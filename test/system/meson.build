@@ -93,7 +93,7 @@ foreach name, t : {
   'node_relay_swarms': ['node_relay_test.py', ['OtherSwarm'], ['once', 'full']],
   'node_relay_large': ['node_relay_test.py', ['LargeFile'], ['once', 'full']],
   'upload_quota': ['upload_quota_test.py', ['Credit', 'Concurrent'], ['more']],
-  'upload_refused': ['upload_quota_test.py', ['Refused', 'RefusedRemotely'], ['more']],
+  'upload_refused': ['upload_quota_test.py', ['Refused', 'RefusedBesideAnEntry', 'RefusedRemotely'], ['more']],
   'upload_links': ['upload_links_test.py', ['Links'], ['once']],
   'upload_links_servers': ['upload_links_test.py', ['Servers'], ['once', 'more']],
   'pin_names': ['pin_names_test.py', [], ['once', 'more']],

@@ -1,13 +1,14 @@
 """Uploads that meet the storage quota, or that are refused after their nodes have pinned them.  On real Kubo."""
 
 import concurrent.futures
+import http.client
 import os
 
 import servers
 from lost_found_test import entries
 from servers import stays, until
 from upload_test import END, FORM
-from uploads import FILE, MIB, OpenUpload, Uploading, calls, forget_calls, form
+from uploads import FILE, MIB, OpenUpload, Uploading, calls, forget_calls, form, part
 
 
 class WithQuota(Uploading):
@@ -40,6 +41,19 @@ class Credit(WithQuota):
             self.await_usage(size)
         self.assertEqual(self.post(os.urandom(11 * MIB), replace=pin["id"]).status, 409)
         self.assertEqual(self.post(os.urandom(5 * MIB)).status, 409)
+
+    def test_a_version_that_is_about_to_leave_does_not_refuse_the_next(self):
+        self.tenant(10 * MIB)
+        pin = self.post(os.urandom(6 * MIB)).json
+        for _ in range(4):
+            self.p.cli("pin", "wait", pin["id"], **self.as_ada)
+            reply = self.post(os.urandom(6 * MIB), replace=pin["id"])
+            self.assertEqual(reply.status, 202, reply.body)
+            pin = reply.json
+        self.p.cli("pin", "wait", pin["id"], **self.as_ada)
+        self.assertEqual(self.post(os.urandom(6 * MIB), replace=pin["id"], replicas=2).status, 202)
+        servers.say("the last replacement lacks a node, and keeps only its predecessor")
+        self.await_usage(12)
 
     def test_a_chain_of_unfinished_replacements_is_credited_once(self):
         self.tenant(10 * MIB)
@@ -84,10 +98,28 @@ class Concurrent(WithQuota):
         first.connection.close()
         until(lambda: self.post(os.urandom(4 * MIB)).status == 202, "its room is free")
 
+    def test_a_running_replacement_reserves_only_what_it_adds(self):
+        self.tenant(5 * MIB)
+        pin = self.post(os.urandom(3 * MIB)).json
+        self.await_usage(3)
+        replacement = OpenUpload(self.p, self.key, replace=pin["id"])
+        replacement.reach(self.nodes)
+        self.assertEqual([self.post(os.urandom(size * MIB)).status for size in (3, 1)], [409, 202])
+        replacement.finish()
 
-class Refused(Uploading):
-    count = 1
+    def test_a_link_reserves_no_more_than_it_may_store(self):
+        self.tenant(MIB)
+        link = self.p.ask("POST", "/v1/upload-links", {"max_size": 1000}, self.key).json["path"]
+        connection = http.client.HTTPConnection("127.0.0.1", self.p.port)
+        self.addCleanup(connection.close)
+        forget_calls(self.nodes[0])
+        connection.request("POST", link, part("f"), FORM | {"Content-Length": "1000000"})
+        until(lambda: calls(self.nodes[0])["dag/import"], "the upload has reached the node")
+        self.assertEqual(self.post(os.urandom(500_000)).status, 202)
+        self.assertIn("uploads have reserved 263144 bytes", self.post(os.urandom(500_000)).json["detail"])
 
+
+class Racing(Uploading):
     def race(self, old, datas):
         """Ends all bodies at once, so that each upload passes the check before its pin.  Returns the statuses."""
         forget_calls(self.nodes[0])
@@ -99,6 +131,10 @@ class Refused(Uploading):
         for upload in uploads:
             upload.chunk(b"")
         return [upload.connection.getresponse().status for upload in uploads]
+
+
+class Refused(Racing):
+    count = 1
 
     def await_check(self):
         """An inventory check that has begun after this call."""
@@ -131,6 +167,21 @@ class Refused(Uploading):
             self.assertEqual(sorted(self.race(old, [data] * 3)), [202, 404, 404])
         cids = {servers.cid_of(data) for data in (of_bob, foreign, unrecorded, shared)}
         stays(lambda: cids <= node.pins(), "all of it is pinned", 3)
+
+
+class RefusedBesideAnEntry(Racing):
+    count = 2
+
+    def test_the_entry_is_not_marked_as_removed(self):
+        p, datas = self.serve(worker={"worker_compare": "1s"}), [os.urandom(99) for _ in range(4)]
+        name = "pinfold/" + p.ask("GET", "/v1/status").json["store_id"]
+        old = self.add(self.write("old", os.urandom(99)))
+        self.nodes = sorted(self.nodes, key=lambda node: not node.pinned(old["cid"]))
+        for data in datas:
+            self.nodes[1].rpc("pin/add", arg=self.nodes[1].put_block(data), name=name)
+        until(lambda: len(entries(p)) == 4, "they are entries")
+        self.assertEqual(sorted(self.race(old, datas)), [202, 404, 404, 404])
+        self.assertEqual(p.cli("pin", "ls", "--owner", "lost+found").stdout.count("removed"), 0)
 
 
 class RefusedRemotely(Refused):

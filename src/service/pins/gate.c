@@ -190,15 +190,23 @@ static bool find_way_back(struct gate *gate, const struct gate_request *request,
 }
 
 /* What goes once the request is pinned, and so does not count against the quota.  An unfinished pin may keep
- * a chain of versions.  Only one of them is credited, or repeated replacements would have no bound. */
+ * a chain of versions.  Only one of them is credited, or repeated replacements would have no bound.  What a
+ * pinned pin still keeps is about to go in any case. */
 static bool read_credit(const struct gate *gate, const struct owner_pin *replaced,
 			struct owner_credit *out, struct err *err)
 {
 	const struct owner_pin *kept;
+	uint64_t kept_bytes;
 
 	*out = gate->call->leaving;
 	if (!replaced || owners_bounds(gate->owners, gate->owner).max_bytes == 0)
 		return true;
+	if (replaced->status == STATUS_PINNED) {
+		if (!store_kept_bytes(gate->store, replaced, gate->mem, &kept_bytes, err))
+			return false;
+		out->bytes += replaced->size + kept_bytes;
+		return true;
+	}
 	if (!store_find_kept(gate->store, replaced, gate->mem, &kept, err))
 		return false;
 	out->bytes += kept && kept->size > replaced->size ? kept->size : replaced->size;
@@ -209,6 +217,7 @@ static bool read_credit(const struct gate *gate, const struct owner_pin *replace
 static bool read_budget(struct gate *gate, struct err *err)
 {
 	struct byte_budget *budget = &gate->budget;
+	struct quota_left left;
 	uint64_t unmeasured;
 
 	assert(budget->state != BUDGET_EXACT);
@@ -216,10 +225,10 @@ static bool read_budget(struct gate *gate, struct err *err)
 	if (budget->state == BUDGET_EXACT &&
 	    !pending_bytes_refresh(gate->pending_bytes, gate->store, gate->call->owner, err))
 		return false;
-	if (!gate_bytes_left(gate, NULL, &budget->left, err))
+	if (!gate_bytes_left(gate, NULL, &left, err))
 		return false;
 	unmeasured = pending_bytes_sum(gate->pending_bytes, gate->call->owner);
-	budget->left -= unmeasured < budget->left ? unmeasured : budget->left;
+	budget->left = unmeasured < left.bytes ? left.bytes - unmeasured : 0;
 	return true;
 }
 
@@ -321,21 +330,22 @@ bool gate_check(struct gate *gate, const struct gate_request *request, struct ga
 }
 
 /* The usage is read first, so that a version that leaves meanwhile is not credited twice. */
-bool gate_bytes_left(const struct gate *gate, const struct owner_pin *replaced, uint64_t *out,
-		     struct err *err)
+bool gate_bytes_left(const struct gate *gate, const struct owner_pin *replaced,
+		     struct quota_left *out, struct err *err)
 {
 	const uint64_t max = owners_bounds(gate->owners, gate->owner).max_bytes;
 	struct owner_credit credit;
 	struct owner_usage usage;
 	uint64_t staying;
 
-	*out = UINT64_MAX;
+	*out = (struct quota_left){ .bytes = UINT64_MAX };
 	if (max == 0)
 		return true;
 	if (!store_usage(gate->store, gate->call->owner, &usage, err) ||
 	    !read_credit(gate, replaced, &credit, err))
 		return false;
 	staying = usage.bytes > credit.bytes ? usage.bytes - credit.bytes : 0;
-	*out = staying < max ? max - staying : 0;
+	*out = (struct quota_left){ .bytes = staying < max ? max - staying : 0,
+				    .credited = usage.bytes - staying };
 	return true;
 }

@@ -78,6 +78,6 @@ struct pin_attributes gate_attributes(struct slice cid, const struct pin_setting
 				      int64_t now_us);
 
 /* What is left of the owner's storage quota for a pin that replaces `replaced`, which may be NULL, or what the call
- * says is leaving.  UINT64_MAX if the owner has no quota. */
-bool gate_bytes_left(const struct gate *gate, const struct owner_pin *replaced, uint64_t *out,
-		     struct err *err) MUST_CHECK;
+ * says is leaving. */
+bool gate_bytes_left(const struct gate *gate, const struct owner_pin *replaced,
+		     struct quota_left *out, struct err *err) MUST_CHECK;

@@ -39,9 +39,6 @@ void pending_bytes_free(struct pending_bytes *sizes)
 	xfree(sizes);
 }
 
-#define FOR_EACH_CLAIM(c, sizes) \
-	for (struct byte_claim *c = TAILQ_FIRST(&(sizes)->claims); c; c = TAILQ_NEXT(c, link))
-
 /* The caller has the lock. */
 static void add_size(struct pending_bytes *sizes, struct slice owner, struct ulid id,
 		     uint64_t bytes)
@@ -52,7 +49,8 @@ static void add_size(struct pending_bytes *sizes, struct slice owner, struct uli
 		(struct slot){ .owner_hash = slice_hash(owner), .id = id, .bytes = bytes };
 	sizes->next = (sizes->next + 1) % SLOTS;
 	sizes->used += sizes->used < SLOTS;
-	FOR_EACH_CLAIM (claim, sizes)
+	for (struct byte_claim *claim = TAILQ_FIRST(&sizes->claims); claim;
+	     claim = TAILQ_NEXT(claim, link))
 		if (slice_eq(claim->owner, owner))
 			claim->unmeasured += bytes;
 }
@@ -167,6 +165,12 @@ static bool competes(const struct byte_claim *a, const struct byte_claim *b)
 	return a->key.len == 0 || !slice_eq(a->key, b->key);
 }
 
+static void set_bytes(struct byte_claim *claim, uint64_t bytes)
+{
+	claim->bytes = bytes;
+	claim->growth = bytes > claim->quota.credited ? bytes - claim->quota.credited : 0;
+}
+
 struct claim_room byte_claim_raise(struct pending_bytes *sizes, struct byte_claim *claim,
 				   uint64_t bytes, bool is_final)
 {
@@ -175,18 +179,19 @@ struct claim_room byte_claim_raise(struct pending_bytes *sizes, struct byte_clai
 	bool is_older = true;
 
 	assert(claim->is_open);
-	FOR_EACH_CLAIM (other, sizes) {
+	for (const struct byte_claim *other = TAILQ_FIRST(&sizes->claims); other;
+	     other = TAILQ_NEXT(other, link)) {
 		is_older &= other != claim;
 		if (competes(claim, other) && (is_older || other->is_final))
-			room.of_others += other->bytes;
+			room.of_others += other->growth;
 	}
-	if (claim->unmeasured + room.of_others < claim->quota_left)
-		room.bytes = claim->quota_left - claim->unmeasured - room.of_others;
+	if (claim->unmeasured + room.of_others < claim->quota.bytes)
+		room.bytes = claim->quota.bytes - claim->unmeasured - room.of_others;
 	if (bytes < claim->bytes)
 		bytes = claim->bytes;
 	room.fits = bytes <= room.bytes;
 	if (room.fits) {
-		claim->bytes = bytes;
+		set_bytes(claim, bytes);
 		claim->is_final |= is_final;
 	}
 	return room;
@@ -200,7 +205,7 @@ void byte_claim_spend(struct pending_bytes *sizes, struct byte_claim *claim, str
 	assert(claim->is_open);
 	if (bytes > claim->bytes)
 		bytes = claim->bytes;
-	claim->bytes -= bytes;
+	set_bytes(claim, claim->bytes - bytes);
 	add_size(sizes, claim->owner, id, bytes);
 }
 

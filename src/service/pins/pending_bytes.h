@@ -30,15 +30,20 @@ uint64_t pending_bytes_sum(struct pending_bytes *sizes, struct slice owner);
 bool pending_bytes_refresh(struct pending_bytes *sizes, struct store *store, struct slice owner,
 			   struct err *err) MUST_CHECK;
 
+struct quota_left {
+	uint64_t bytes;    /* UINT64_MAX if the owner has no quota */
+	uint64_t credited; /* of the usage, because the new pin makes them leave */
+};
+
 /* The room that a running upload holds.  A claim yields to the older ones of its owner, and to final ones.
- * Only `quota_left` is public, and zeroed means closed. */
+ * Only `quota` is public, and zeroed means closed. */
 struct byte_claim {
-	uint64_t quota_left; /* by the store; read it after byte_claim_recount() */
+	struct quota_left quota; /* by the store; read it after byte_claim_recount() */
 	TAILQ_ENTRY(byte_claim) link;
 	struct slice owner, key;
 	uint64_t bytes;
-	uint64_t
-		unmeasured; /* the owner's sizes at the last recount, and those that were added since */
+	uint64_t growth; /* the part of `bytes` beyond its credit, which other claims yield to */
+	uint64_t unmeasured; /* the owner's sizes at the last recount, and later ones */
 	bool is_open, is_final;
 };
 

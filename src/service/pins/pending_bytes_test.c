@@ -16,7 +16,7 @@ static void open_claim(struct pending_bytes *sizes, struct byte_claim *claim, co
 {
 	byte_claim_open(sizes, claim, slice_str(owner), slice_str(key));
 	byte_claim_recount(sizes, claim);
-	claim->quota_left = QUOTA;
+	claim->quota.bytes = QUOTA;
 }
 
 static void the_older_claim_wins_until_the_younger_is_final(void **state UNUSED)

@@ -400,7 +400,7 @@ static void discard(struct folding *f, struct pin_item *item, const struct reque
 		return;
 	f->seen = rev = version_next(f->seen, f->now_us, f->group->instance);
 	end(f, item,
-	    (struct fact){ .cause = END_BY_OWNER, .reason = SLICE_LIT("its upload was refused") });
+	    (struct fact){ .cause = END_BY_OWNER, .reason = SLICE_LIT(END_UPLOAD_REFUSED) });
 	add_fact(f, item,
 		 (struct fact){ .kind = FACT_CREATE,
 				.created_at = item->created_at,

@@ -18,7 +18,7 @@ static bool read_quota(struct upload_claim *claim, struct err *err)
 	if (claim->replaced &&
 	    !store_find(v.gate.store, claim->call->owner, *claim->replaced, mem, &replaced, err))
 		return false;
-	return gate_bytes_left(&v.gate, replaced, &claim->bytes.quota_left, err);
+	return gate_bytes_left(&v.gate, replaced, &claim->bytes.quota, err);
 }
 
 bool upload_claim_open(struct upload_claim *claim, struct slice key, struct err *err)

@@ -177,6 +177,7 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 		       struct pins_prospect *out, struct err *err)
 {
 	struct gate_request request = { replaced ? GATE_REPLACE : GATE_CREATE };
+	struct quota_left left;
 	struct verb_call v;
 	bool ok;
 
@@ -207,8 +208,11 @@ bool pins_check_create(struct pins *pins, const struct pins_call *call, const st
 	out->replaced_bytes = v.entries->row ? v.entries->row->size : 0;
 	request.ask = &v.entries->item.ask;
 	request.asked_at = v.now_us;
-	return gate_settings(&v.gate, &request, &out->settings, err) &&
-	       gate_bytes_left(&v.gate, replaced ? v.entries->row : NULL, &out->bytes_left, err);
+	if (!gate_settings(&v.gate, &request, &out->settings, err) ||
+	    !gate_bytes_left(&v.gate, replaced ? v.entries->row : NULL, &left, err))
+		return false;
+	out->bytes_left = left.bytes;
+	return true;
 }
 
 void pins_release(struct pins *pins, struct slice owner, struct pins_reservation *reservation)
