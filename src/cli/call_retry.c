@@ -5,13 +5,15 @@
 #define RETRY_US      (20 * US_PER_S) /* without --timeout */
 #define NOTE_RETRY_US (2 * US_PER_S)
 
-/* A broken connection often means a wrong port or scheme, which no wait corrects. */
+/* Connections that break before any reply often mean a wrong port or scheme, which no wait corrects. */
 #define ATTEMPTS_WITHOUT_REPLY 3
 
 bool call_outcome_is_unknown(const struct call_attempt *attempt)
 {
 	if (!attempt->was_sent_whole)
 		return false;
+	if (call_secret_is_lost(attempt)) /* libcurl may have repeated the request unseen */
+		return true;
 	if (attempt->http.status < 300)
 		return attempt->http.code != CURLE_OK;
 	return attempt->http.status >= 500 && (!*attempt->code || attempt->http.status == 504);
@@ -22,7 +24,7 @@ bool call_is_transient(const struct call_attempt *attempt, unsigned made)
 	if (strcmp(attempt->code, "no_node") == 0)
 		return false;
 	if (attempt->http.code == CURLE_COULDNT_CONNECT) /* a server that was there may restart */
-		return made > 1;
+		return made > 1 || attempt->server_has_replied || attempt->was_sent_whole;
 	return strcmp(attempt->code, "idempotency_key_in_use") == 0 ||
 	       attempt->http.code == CURLE_SEND_FAIL_REWIND || http_is_transient(attempt->http);
 }
@@ -56,6 +58,12 @@ static bool fails_for_its_key(const struct call_attempt *attempt)
 	       (attempt->has_key && strcmp(attempt->code, "no_space") == 0);
 }
 
+static bool may_be_other_service(const struct call_attempt *attempt)
+{
+	return !attempt->server_has_replied && attempt->http.status < 300 &&
+	       attempt->http.code != CURLE_COULDNT_CONNECT;
+}
+
 enum call_next call_retry_decide(struct call_history *history, const struct call_attempt *last)
 {
 	if (fails_for_its_key(last) && !history->may_be_done) {
@@ -70,7 +78,7 @@ enum call_next call_retry_decide(struct call_history *history, const struct call
 		history->may_be_done |= strcmp(last->code, "unavailable") == 0;
 		return CALL_ENDS;
 	}
-	if (last->http.status < 300 && history->made >= ATTEMPTS_WITHOUT_REPLY)
+	if (may_be_other_service(last) && history->made >= ATTEMPTS_WITHOUT_REPLY)
 		return CALL_ENDS;
 	return call_is_transient(last, history->made) ? CALL_AGAIN : CALL_ENDS;
 }

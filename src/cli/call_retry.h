@@ -15,6 +15,7 @@ struct call_attempt {
 	const char *code, *detail; /* of Pinfold's refusal; empty: it is none */
 	bool has_key;
 	bool was_sent_whole;
+	bool server_has_replied; /* to an earlier request of this command */
 };
 
 /* Whether the server may have made a change although the attempt has failed. */

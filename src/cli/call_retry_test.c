@@ -97,6 +97,38 @@ static void a_server_that_never_replies_gets_few_attempts(void **state UNUSED)
 	assert_int_equal(call_retry_decide(&history, &broken), CALL_ENDS);
 }
 
+static void a_server_that_was_there_is_waited_for(void **state UNUSED)
+{
+	const struct call_attempt attempts[] = {
+		{ .http.code = CURLE_COULDNT_CONNECT,
+		  .code = "",
+		  .detail = "",
+		  .server_has_replied = true },
+		{ .http.code = CURLE_RECV_ERROR,
+		  .code = "",
+		  .detail = "",
+		  .server_has_replied = true },
+		{ .http.code = CURLE_COULDNT_CONNECT,
+		  .code = "",
+		  .detail = "",
+		  .was_sent_whole = true },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(attempts); i++)
+		for (struct call_history history = { .effect = CALL_KEYED }; history.made < 9;)
+			assert_int_equal(call_retry_decide(&history, &attempts[i]), CALL_AGAIN);
+}
+
+static void a_secret_that_is_not_replayed_shows_that_the_change_was_made(void **state UNUSED)
+{
+	struct call_attempt last = reply(409, "conflict", CALL_KEYED);
+	struct call_history history = { .effect = CALL_KEYED };
+
+	last.detail = "the reply to this idempotency key had a secret";
+	assert_int_equal(call_retry_decide(&history, &last), CALL_ENDS);
+	assert_true(history.may_be_done);
+}
+
 static void a_failure_is_no_refusal(void **state UNUSED)
 {
 	static const long refusals[] = { 400, 401, 403, 404, 405, 409, 501 };
@@ -156,6 +188,8 @@ int main(void)
 		cmocka_unit_test(a_change_without_a_key_is_repeated_only_after_429),
 		cmocka_unit_test(a_key_is_dropped_only_while_nothing_can_have_happened),
 		cmocka_unit_test(a_server_that_never_replies_gets_few_attempts),
+		cmocka_unit_test(a_server_that_was_there_is_waited_for),
+		cmocka_unit_test(a_secret_that_is_not_replayed_shows_that_the_change_was_made),
 		cmocka_unit_test(a_failure_is_no_refusal),
 		cmocka_unit_test(retries_end_within_the_timeouts),
 	};

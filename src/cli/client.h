@@ -51,6 +51,7 @@ struct client {
 	long status;         /* of the last reply; 0: there was none */
 	bool may_be_done;    /* an attempt of the last request may have made its change unseen */
 	bool has_given_up;   /* retries have run out, and no request has succeeded since */
+	bool has_had_reply;
 	bool has_met_rate_limit;
 };
 

@@ -77,9 +77,11 @@ static enum call_next record(struct client_tries *tries, CURLcode sent, struct s
 		.detail = member(client->in->mem, problem, "detail", ""),
 		.has_key = tries->key != NULL,
 		.was_sent_whole = header_bytes > 0, /* as far as is known */
+		.server_has_replied = client->has_had_reply,
 	};
 	next = call_retry_decide(&tries->history, &tries->last);
 	client->status = http.status;
+	client->has_had_reply |= http.status > 0;
 	client->may_be_done = tries->history.may_be_done;
 	if (next == CALL_ENDS && http.status / 100 == 2)
 		client->has_given_up = false;

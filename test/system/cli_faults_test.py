@@ -7,6 +7,7 @@ usage: cli_faults_test.py Table|Retries|Pins|Content|Nodes|Access|AccessOnReleas
 import json
 import re
 import shutil
+import subprocess
 
 import servers
 from cli_faults import COVERED, EXCEPTIONS, UNAVAILABLE, UNKNOWN, Faults, FaultyProxy, Run, case
@@ -97,6 +98,16 @@ class Retries(WithFakeNode):
         said = self.through(lambda *_: (502, {}, b""), "pin", "rm", *pins, "--request-timeout", "2s", code=1).stderr
         self.assertEqual([self.proxy.keys.count(key) for key in self.proxy.keys[-2:]], [1, 1])
         self.assertEqual(said.count(UNKNOWN), 3)
+
+    def test_a_wait_outlasts_a_restart_of_the_server(self):
+        command = [servers.PROGRAM, "pin", "add", self.cid(), "--copies", "2", "--wait", "--timeout", "60s"]
+        with subprocess.Popen(command, env=self.p.env(PINFOLD_OWNER=self.owner), stderr=subprocess.PIPE) as waiting:
+            self.assertTrue(any(line.startswith(b"warning") for line in waiting.stderr), "a second node is missing")
+            self.p.kill()
+            servers.stays(lambda: waiting.poll() is None, "the command waits", 1.5)
+            self.p.start()
+            self.cli("pin", "update", self.cid(), "--copies", "1")
+            self.assertEqual(waiting.wait(), 0, waiting.stderr.read())
 
     def test_a_list_is_sent_again_after_the_rate_limit(self):
         limit = 429, {}, b"{}"
