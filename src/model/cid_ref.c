@@ -73,9 +73,11 @@ struct cid_ref cid_ref_split(struct slice text)
 							    : whole;
 }
 
+/* A hash in hex may start with "baf" too. */
 bool cid_ref_resembles_cid(struct slice text)
 {
-	const bool has_prefix = slice_starts_with(text, "Qm") || slice_starts_with(text, "baf");
+	const bool has_prefix = slice_starts_with(text, "Qm") || slice_starts_with(text, "bafy") ||
+				slice_starts_with(text, "bafk");
 	size_t n = 0;
 
 	while (n < text.len && isalnum(text.ptr[n]))
@@ -98,6 +100,8 @@ static enum cid_link link_in_segment(struct slice segment, bool is_announced, st
 {
 	if (cid_parse(segment, out, NULL, &(struct err){ 0 }) && cid_codec(out) != CODEC_LIBP2P_KEY)
 		return CID_LINK_FOUND;
+	if (slice_count(segment, ' ') > 0) /* a sentence */
+		is_announced = false;
 	return is_announced || cid_ref_resembles_cid(segment) ? CID_LINK_UNREADABLE : CID_LINK_NONE;
 }
 
@@ -128,7 +132,7 @@ enum cid_link cid_ref_find_link(struct slice text, struct cid *out)
 	if (skip_any_case(&rest, "https://") || skip_any_case(&rest, "http://"))
 		return link_in_web_url(rest, out);
 	if (skip_any_case(&rest, "ipns://") || skip(&rest, "/ipns/"))
-		return CID_LINK_UNREADABLE;
+		return CID_LINK_NAME;
 	is_announced = skip_any_case(&rest, "ipfs:/") || skip_any_case(&rest, "dweb:");
 	is_announced = skip(&rest, "/ipfs/") || is_announced; /* also the common ipfs://ipfs/CID */
 	while (skip(&rest, "/") || skip(&rest, "ipfs/"))

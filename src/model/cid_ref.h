@@ -21,6 +21,7 @@ enum cid_link {
 	CID_LINK_NONE, /* other text, or an ordinary web URL */
 	CID_LINK_FOUND,
 	CID_LINK_UNREADABLE, /* it points into IPFS, but has no valid CID */
+	CID_LINK_NAME,       /* an IPNS or DNSLink name, whose target may change */
 };
 
 /* Reads a text of someone's metadata that may be a link.  It accepts more than cid_ref_split(): a

@@ -44,9 +44,11 @@ static void links_in_metadata_are_told_from_other_text(void **state UNUSED)
 				     "https://example.com/ipfs/ipfs/" CID,
 				     "https://" CID ".ipfs.example.com" },
 		[CID_LINK_UNREADABLE] = { CUT, "ipfs://" CUT, "ipfs://", "/ipfs/1.png",
-					  "ipns://example.com", "https://example.com/ipfs/" CUT,
+					  "https://example.com/ipfs/" CUT,
 					  "https://" CUT ".ipfs.example.com" },
-		[CID_LINK_NONE] = { "", "baffled", "IPFS: a kite", "ipfs/kubo",
+		[CID_LINK_NAME] = { "ipns://example.com", "/ipns/example.com/a" },
+		[CID_LINK_NONE] = { "", "baf253b20f891347a7f8122930309b27db1e3835",
+				    "ipfs:// links last", "baffled", "IPFS: a kite", "ipfs/kubo",
 				    "https://github.com/ipfs/kubo", "https://docs.ipfs.tech/",
 				    "https://example.com/a?b=/ipfs/" },
 	};

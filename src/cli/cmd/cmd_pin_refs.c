@@ -57,14 +57,18 @@ static void add_link(struct search *s, struct slice text)
 
 	if (link == CID_LINK_FOUND)
 		add_root(s, &cid);
-	if (link != CID_LINK_UNREADABLE)
+	if (link == CID_LINK_FOUND || link == CID_LINK_NONE)
 		return;
-	s->n_bad_links++;
-	(void)fprintf(stderr, "warning: /%s has a link without a valid CID: %s\n",
-		      text_cleaned(s->path, mem),
-		      text_cleaned(arena_printf(mem, "%.*s", (int)MIN(text.len, LINK_SHOWN_MAX),
-						(const char *)text.ptr),
-				   mem));
+	s->n_bad_links += link == CID_LINK_UNREADABLE;
+	(void)fprintf(
+		stderr,
+		link == CID_LINK_NAME
+			? "note: /%s links to a name, which `pinfold follow add` can keep: %s\n"
+			: "warning: /%s has a link without a valid CID: %s\n",
+		text_cleaned(s->path, mem),
+		text_cleaned(arena_printf(mem, "%.*s", (int)MIN(text.len, LINK_SHOWN_MAX),
+					  (const char *)text.ptr),
+			     mem));
 }
 
 /* Cardano's metadata cuts a long text into an array of pieces.  Returns how many items from `first`
