@@ -202,7 +202,7 @@ MUTATIONS = {
     "grant-ignored": ("R20: the relay imports more than it was granted", "src/role/relay/intake.c",
                       "!is_granted(in, block->data.len) &&", "false &&"),
     "pin-lock": ("R5: a task adds a pin beside an upload", "src/role/worker/uploaded.c",
-                 "if ((u->wants_lock || u->has_news) &&", "if (false &&"),
+                 "if (blocks(u, removes) &&", "if (false && blocks(u, removes) &&"),
     "allowance": ("R20: the first owner's quota limits every pin of a CID", "src/service/allowance.c",
                   "i < n && out->bytes < needed;", "i < n && out->bytes < needed && last_owner.len == 0;"),
     "repair-quota": ("R20: the quota also limits content that was complete", "src/service/allowance.c",

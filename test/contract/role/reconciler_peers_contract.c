@@ -372,13 +372,20 @@ static void nor_what_expires_by_what_was_known_before_it(void **state UNUSED)
 
 #define MIB (UINT64_C(1) << 20)
 
-/* Two nodes, of which the first has room for four pins of the usual size. */
+/* Two nodes, of which the first has room for four pins of the usual size.  They are equally large and about
+ * equally full, so that only its room keeps the first from getting half of the copies. */
 static struct roles *nearly_full(void)
 {
 	struct roles *r = roles_new(&(struct roles_options){ .nodes = 2 });
+	const uint64_t capacity = 1024 * 1024 * MIB, room[] = { 64 * MIB, 8192 * MIB };
 
-	fake_kubo_knobs(r->fake, 0)->capacity_bytes = 64 * MIB;
-	fake_kubo_knobs(r->fake, 1)->capacity_bytes = 1024 * 1024 * MIB;
+	for (unsigned node = 0; node < ARRAY_LEN(room); node++) {
+		const char *foreign = roles_text(r, 1000 + node);
+
+		fake_kubo_knobs(r->fake, node)->capacity_bytes = capacity;
+		fake_kubo_content(r->fake, foreign, capacity - room[node], 1);
+		fake_kubo_put_pin(r->fake, node, foreign, KUBO_RECURSIVE, "foreign");
+	}
 	fake_kubo_fetch(r->fake, 0, NULL, 20 * US_PER_S);
 	fake_kubo_fetch(r->fake, 1, NULL, 1500 * US_PER_MS);
 	roles_run(r, 10 * US_PER_S);
@@ -411,7 +418,7 @@ static void nor_do_many_adds_one_after_the_other(void **state UNUSED)
 		for (unsigned node = 0; node < 2; node++)
 			fake_kubo_fetch(r->fake, node, roles_text(r, i), FAKE_KUBO_LOCAL);
 	roles_run(r, 5 * US_PER_MIN);
-	assert_int_equal(fake_kubo_n_pins(r->fake, 0) + fake_kubo_n_pins(r->fake, 1), 100);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0) + fake_kubo_n_pins(r->fake, 1), 100 + 2);
 }
 
 /* What a drained peer held is of known size, and its copies are on their way for longer than the
