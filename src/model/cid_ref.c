@@ -73,8 +73,8 @@ struct cid_ref cid_ref_split(struct slice text)
 							    : whole;
 }
 
-/* A hash in hex may start with "baf" too. */
-bool cid_ref_resembles_cid(struct slice text)
+/* It may be cut off or mistyped.  A hash in hex can start with "baf" too. */
+static bool resembles_cid(struct slice text)
 {
 	const bool has_prefix = slice_starts_with(text, "Qm") || slice_starts_with(text, "bafy") ||
 				slice_starts_with(text, "bafk");
@@ -102,7 +102,7 @@ static enum cid_link link_in_segment(struct slice segment, bool is_announced, st
 		return CID_LINK_FOUND;
 	if (slice_count(segment, ' ') > 0) /* a sentence */
 		is_announced = false;
-	return is_announced || cid_ref_resembles_cid(segment) ? CID_LINK_UNREADABLE : CID_LINK_NONE;
+	return is_announced || resembles_cid(segment) ? CID_LINK_UNREADABLE : CID_LINK_NONE;
 }
 
 /* `rest` follows the scheme.  An ordinary URL may have the word too: https://github.com/ipfs/kubo. */

@@ -14,9 +14,6 @@ struct cid_ref {
  * URL's query and fragment are dropped.  Nothing is fetched.  The result points into `text`. */
 struct cid_ref cid_ref_split(struct slice text);
 
-/* Whether the text starts like a CID, although it may be cut off or mistyped. */
-bool cid_ref_resembles_cid(struct slice text);
-
 enum cid_link {
 	CID_LINK_NONE, /* other text, or an ordinary web URL */
 	CID_LINK_FOUND,

@@ -1,5 +1,7 @@
 #include "cli/cmd/pin_ref.h"
 
+#include <ctype.h>
+
 #include "cli/client_pages.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_kept.h"
@@ -12,6 +14,7 @@
 
 #define IDS_MAX  10 /* that are listed to choose from */
 #define PAGE_MAX 1000
+#define WORD_MAX 32 /* a longer run of letters and digits is no word of a name */
 
 enum ref_use { TO_NAME, TO_READ, TO_REMOVE };
 
@@ -237,9 +240,15 @@ static enum exit_code by_name(struct client *client, const char *name, const cha
 /* Whether the user may have meant a CID or a link to one. */
 static bool may_mean_cid(const char *ref)
 {
-	const struct slice cid = cid_ref_split(slice_str(ref)).cid;
+	const struct slice text = slice_str(ref);
+	const bool has_prefix = slice_starts_with(text, "Qm") || slice_starts_with(text, "baf");
+	size_t n = 0;
 
-	return cid.len < strlen(ref) || cid_ref_resembles_cid(cid) || !can_be_name(ref);
+	while (isalnum(text.ptr[n]))
+		n++;
+	if (has_prefix || n >= WORD_MAX)
+		return true;
+	return cid_ref_split(text).cid.len < text.len || !can_be_name(ref);
 }
 
 static enum exit_code no_such_name(struct client *client, const char *name)
