@@ -229,7 +229,7 @@ class Transfers(Breaking):
     def test_an_unknown_outcome_is_named_if_the_file_has_changed_since(self):
         path = self.write("f", os.urandom(99))
         wire = Wire(self.serve().port, lambda _, data: data.startswith(b"HTTP/1.1 202") and path.write_bytes(b"x"))
-        self.assertRegex(self.add(path, code=1, **self.through(wire))["notes"], "shrunk.*\n.*may have been pinned")
+        self.assertRegex(self.add(path, code=1, **self.through(wire))["notes"], "has changed.*\n.*may have been pinned")
 
     def test_a_slow_upload_keeps_its_call_to_the_node_alive(self):
         seen = []

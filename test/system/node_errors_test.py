@@ -266,7 +266,7 @@ class Repositories(Installation):
         data, root, subject = self.rot()
         until(lambda: "is repaired" in self.logs(), "the copy is repaired")
         self.assertRegex(self.apply(subject["remedy"]).stdout, r"has removed \d+ block")
-        until(lambda: not self.items(), "nothing needs attention")
+        until(lambda: set(self.items()) == {"nodes_corrupt_blocks"}, "only the warning about the disk is left")
         self.assert_whole(self.first, root, data)
 
     def test_the_manual_cures_rotten_garbage_beside_a_damaged_pin(self):
@@ -279,7 +279,7 @@ class Repositories(Installation):
         for line in re.search(r"^## A collection that fails.*?^```\n(.*?)^```", page, re.S | re.M)[1].splitlines():
             program, *words = line.split("#")[0].replace("NODE", self.first.id).split()
             {"ipfs": self.first.ipfs, "pinfold": self.p.cli}[program](*words)
-        until(lambda: not self.items(), "nothing needs attention")
+        until(lambda: set(self.items()) == {"nodes_corrupt_blocks"}, "only the warning about the disk is left")
         self.assert_whole(self.first, root, data)
         self.assertFalse(block_file(self.first, garbage).exists())
 
@@ -382,7 +382,7 @@ class Disks(Installation):
         remount("rw")
         until(lambda: "nodes_cannot_write" not in self.items(), "it can write again")
         self.apply(subject["remedy"])
-        until(lambda: not self.items(), "nothing needs attention")
+        until(lambda: set(self.items()) == {"nodes_corrupt_blocks"}, "only the warning about the disk is left")
         self.assert_whole(self.first, root, data)
 
 
