@@ -54,7 +54,7 @@ class FaultyProxy(http.server.ThreadingHTTPServer):
         test.addCleanup(self.shutdown)
 
     def reset(self, port, fault=lambda *_: None):
-        self.target, self.fault = port, fault
+        self.target, self.fault, self.hidden_status = port, fault, None
         self.count, self.polled, self.lists = 0, set(), set()
         self.keys, self.changes = [], collections.Counter()
 
@@ -98,7 +98,7 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
         if reply == "before":
             reply = 503, {}, UNAVAILABLE
         elif reply == "after":
-            self.forward(body)
+            self.server.hidden_status = self.forward(body)[0]
             reply = 503, {}, b"<h1>Service Unavailable</h1>"
         status, headers, data = reply or self.forward(body)
         with contextlib.suppress(OSError):
@@ -174,7 +174,8 @@ class Faults(servers.Story):
         said = f"{args}: 503 {when} {failed}: exit {out.returncode}\n{out.stdout}{out.stderr}"
         is_excepted = failed and re.fullmatch(self.exceptions.get(method.__name__, ""), failed[0])
         if is_excepted and (when == "after" or out.returncode != 0):
-            self.assertEqual((out.returncode, self.proxy.changes[failed[0]]), (1, when == "after"), said)
+            took_effect = when == "after" and self.proxy.hidden_status != 400  # an older server refuses the key
+            self.assertEqual((out.returncode, self.proxy.changes[failed[0]]), (1, took_effect), said)
             self.assertIn(UNKNOWN, out.stderr, said)
             self.assertNotIn("nothing was changed", out.stderr, said)
             return failed[0], None

@@ -297,7 +297,7 @@ class Tenant(ConsoleStory):
         self.click("Stop site.example")
         self.dialog.get_by_label("Also remove").check()
         self.submit("Stop")
-        self.see("No names are followed")
+        self.see("No sites yet")
         self.assertEqual(self.pins(self.owner), [])
 
     def test_a_pasted_list_is_reviewed_before_anything_is_pinned(self) -> None:
