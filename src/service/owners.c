@@ -268,6 +268,16 @@ bool owners_refresh(struct owners *owners, const struct owner_row *row, struct e
 	return ok;
 }
 
+bool owners_reread(struct owners *owners, struct slice owner, struct err *err)
+{
+	bool ok;
+
+	pthread_mutex_lock(&owners->lock);
+	ok = read_usage(owners, entry_of(owners, owner), err);
+	pthread_mutex_unlock(&owners->lock);
+	return ok;
+}
+
 void owners_outwait_caches(void)
 {
 	usleep(FRESH_US);

@@ -52,6 +52,9 @@ enum owners_room {
  * the pin quota is further away than the others can get while it is cached. */
 bool owners_refresh(struct owners *owners, const struct owner_row *row, struct err *err) MUST_CHECK;
 
+/* Reads the owner's usage again, however young the cached one is. */
+bool owners_reread(struct owners *owners, struct slice owner, struct err *err) MUST_CHECK;
+
 /* Waits until no instance has a row cached that was replaced before this call. */
 void owners_outwait_caches(void);
 

@@ -288,6 +288,12 @@ static bool check_quota(struct gate *gate, const struct gate_request *request,
 	}
 	if (!owners_reserve(gate->owners, quotas, wanted - taken, &room, err))
 		return false;
+	if (room == OWNERS_NO_BYTES && credit.bytes > 0) {
+		/* The cached usage may count versions that have left, and so have got no credit. */
+		if (!owners_reread(gate->owners, gate->call->owner, err) ||
+		    !owners_reserve(gate->owners, quotas, wanted - taken, &room, err))
+			return false;
+	}
 	if (room == OWNERS_NO_PINS)
 		return refuse(out, PINS_QUOTA,
 			      "pin quota exceeded; remove some pins or ask for a higher quota");

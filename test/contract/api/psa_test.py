@@ -464,6 +464,16 @@ class Psa(unittest.TestCase):
         self.probe.fail(2, "clock")
         self.assertEqual(self.ask("POST", f"/pins/{pin['requestid']}", body).status, 202, "the replaced pin is credited")
 
+    def test_a_replacement_is_not_refused_for_bytes_that_have_just_left(self):
+        pins = [self.add({"cid": cid_of(f"{self.owner} leaves {i}")})["requestid"] for i in range(2)]
+        self.probe.until(lambda: self.ask("GET", "/v1/usage").json["bytes"] == 2 * 12345, "both are measured")
+        self.assertEqual(self.ask("PATCH", f"/v1/owners/{self.owner}", {"max_bytes": 12345}).status, 200)
+        self.probe.fail(2, "clock")
+        body = {"cid": cid_of(f"{self.owner} successor")}
+        self.assertEqual(self.ask("POST", f"/pins/{pins[0]}", body).status, 409)
+        self.assertEqual(self.ask("DELETE", f"/pins/{pins[1]}").status, 202)
+        self.assertEqual(self.ask("POST", f"/pins/{pins[0]}", body).status, 202)
+
     def test_content_on_the_deny_list_is_refused(self):
         self.assertEqual(self.ask("POST", "/v1/deny", {"cid": V0, "reason": "court order"}).status, 201)
         try:
