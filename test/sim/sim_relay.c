@@ -138,7 +138,8 @@ static bool send_blocks(struct intake *in, const struct cid *cid, struct err *er
 	const char *text = text_of(link, cid);
 	uint64_t bytes;
 
-	in->dag_bytes = fake_kubo_bytes(sim->kubos, link->node, text);
+	/* Like gateway_fetch(), a direct pin counts no block that an earlier recursive fetch has left. */
+	in->dag_bytes = in->mode == PIN_DIRECT ? 0 : fake_kubo_bytes(sim->kubos, link->node, text);
 	do {
 		bytes = fake_kubo_next_block(sim->kubos, link->node, text);
 		if (!pause_for(link, gap_us) || (!sim->quiet && sim_chance(sim, 5000)))
