@@ -28,7 +28,7 @@ struct comparing {
 	struct client *client;
 	struct arena *mem;
 	const char *id;
-	struct map directory_names; /* of the new version */
+	struct map directory_names; /* of the new version, if they are worth comparing */
 
 	struct old_block *queue; /* level by level, and each level in the order of a walk */
 	size_t n, cap;
@@ -207,6 +207,22 @@ static bool compare_batch(struct comparing *c)
 	return last.status == 200 || last.status == 403 || last.status == 409;
 }
 
+static bool is_below(const struct local_file *file, const struct local_file *directory)
+{
+	return file && slice_starts_with(slice_str(file->name), directory->name) &&
+	       file->name[strlen(directory->name)] == '/';
+}
+
+/* Such as a page's folder with its index.html.  If the folder has changed, then most likely the file has, so reading
+ * the old folder would only cost a round trip. */
+static bool holds_one_file(const struct local_file *directory)
+{
+	const struct local_file *first = directory->next;
+
+	return is_below(first, directory) && first->kind == LOCAL_FILE &&
+	       !is_below(first->next, directory);
+}
+
 bool upload_delta_find(struct upload_delta *out, struct local_dag *dag, struct client *client,
 		       const char *id)
 {
@@ -224,7 +240,7 @@ bool upload_delta_find(struct upload_delta *out, struct local_dag *dag, struct c
 	for (const struct local_file *file = dag->files->first; file; file = file->next) {
 		const char *slash = strrchr(file->name, '/');
 
-		if (file->kind == LOCAL_DIRECTORY)
+		if (file->kind == LOCAL_DIRECTORY && !holds_one_file(file))
 			(void)map_ensure(&c.directory_names,
 					 slice_str(slash ? slash + 1 : file->name), 1);
 	}

@@ -102,7 +102,7 @@ class Limits(Site):
             new = self.add("-r", site, "--replace", old["id"], **self.through(wire))
             self.assertEqual(new["cid"], self.kubo_cid("-r", site))
             self.assertIn(f"Sent 300 of {600 if images else 300} files", new["notes"])
-            self.assertIn(len(requests), range(2, 6))
+            self.assertIn(len(requests), range(2, 6) if images else [1])
 
     def test_a_file_that_changes_after_the_listing_fails_the_upload(self):
         self.serve()
