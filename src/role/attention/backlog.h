@@ -13,8 +13,8 @@ struct backlog_sample {
 };
 
 struct shard_copies { /* what one server has counted */
-	unsigned shards;
 	uint64_t waiting, pinned;
+	unsigned shards;
 	bool is_counted;
 };
 

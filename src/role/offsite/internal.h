@@ -84,21 +84,21 @@ struct keeper {
 	struct objects *objects;
 	const char *_Atomic folder; /* the store's id or, from a move on, `inherited_folder` */
 	char inherited_folder[STORE_ID_TEXT_LEN + 1];
+	atomic_bool is_idle;     /* it does not have the lease */
+	atomic_bool has_written; /* since the last renewal of the mark */
 	struct objects *probes; /* the same place, for calls that are to report an outage at once */
-	atomic_bool is_idle;    /* it does not have the lease */
 	struct lead lead;
 	struct scan scan;
 	struct writer writer;
 	_Atomic int64_t writes_until_us; /* mono */
-	atomic_bool has_written;         /* since the last renewal of the mark */
 
 	pthread_mutex_t lock; /* of what follows; it is never held during a call */
 	bool is_counted;      /* the tally agrees with the records */
 	bool is_probed;       /* since it got the lease */
 	unsigned n_scan_orders,
 		n_probed_orders; /* an order may come with another folder, so a probe precedes all work */
+	uint32_t place;          /* a hash of the URL and the marker, as last seen */
 	const char *move_hold; /* what deletions wait for after a move; NULL: nothing */
-	uint32_t place;        /* a hash of the URL and the marker, as last seen */
 	struct offsite_status
 		status; /* only the members that are not derived when it is published */
 	struct offsite_tally tally;

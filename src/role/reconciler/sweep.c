@@ -43,10 +43,10 @@ struct sweep {
 	uint64_t imports_seen;
 	int64_t recount_at; /* mono; 0: the counts need none */
 	/* idempotency keys, after a sweep */
-	bool sweeping_keys;
 	struct arena *keys_mem[2]; /* the row that ends one page is kept for the next */
-	unsigned keys_page;
 	const void *keys_after;
+	unsigned keys_page;
+	bool sweeping_keys;
 	/* totals of owners, after a sweep */
 	bool sweeping_totals;
 	int64_t totals_at; /* mono; before that there is nothing to count */

@@ -144,12 +144,24 @@ static bool read_configured_gateway(const struct gateway *gateway, struct intake
 	return ok;
 }
 
+/* The owners' gateways come first, and each attempt begins with another one of them. */
+static bool read_gateway(const struct sources *s, size_t i, struct intake *in,
+			 struct gateway_turn *turn)
+{
+	const size_t n_named = s->demand.n_gateways;
+
+	if (n_named == 0 || i >= n_named)
+		return read_configured_gateway(&s->configured[i - n_named], in, turn);
+	return read_owners_gateway(&s->demand.gateways[(in->delivery->attempt + i) % n_named], in,
+				   turn);
+}
+
 /* Each gateway adds what the earlier ones have left missing.  A slow one gives way, and goes on in a second round. */
 static bool read_gateways(const struct sources *s, struct intake *in,
 			  struct delivery_result *result)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const size_t n_named = s->demand.n_gateways, n = n_named + s->n_configured;
+	const size_t n = s->demand.n_gateways + s->n_configured;
 	struct gateway_turn *turns = arena_new_array(mem, struct gateway_turn, n);
 
 	in->fetched_for = &s->demand;
@@ -162,11 +174,7 @@ static bool read_gateways(const struct sources *s, struct intake *in,
 			return false;
 		in->dag_bytes = 0;
 		turns[i] = (struct gateway_turn){ .may_give_way = k < n && n > 1 };
-		if (i < n_named
-			    ? read_owners_gateway(
-				      &s->demand.gateways[(in->delivery->attempt + i) % n_named],
-				      in, &turns[i])
-			    : read_configured_gateway(&s->configured[i - n_named], in, &turns[i]))
+		if (read_gateway(s, i, in, &turns[i]))
 			return true;
 	}
 	result->outcome = DELIVERY_PAUSED;
