@@ -30,9 +30,9 @@ foreach name : ['two-owners', 'drain', 'silent-loss', 'dead-peer', 'ttl', 'renew
   'repeated', 'lost-row', 'cancel', 'foreign-pins',
   'unfetchable', 'deny', 'all-damaged', 'damaged-witness', 'unnoticed-rot', 'old-kubo',
   'lost-node', 'survivor', 'allow-fewer',
-  'narrowing', 'neighbours', 'excess']
+  'narrowing', 'neighbours', 'excess', 'even-fill']
   test('sim scenario ' + name, pinfold_sim, args: ['--scenario', name, '--count', sanitized ? '1' : '5'],
-    suite: name == 'unfetchable' ? ['sim', 'more'] : ['sim'], timeout: 300)
+    suite: name in ['unfetchable', 'even-fill'] ? ['sim', 'more'] : ['sim'], timeout: 300)
 endforeach
 # 1,000 seeds, of which `make test` runs 30 and `make test-more` 70.
 foreach part : [[1, 30, []], [31, 70, 'more'], [101, 300, 'full'], [401, 300, 'full'], [701, 300, 'full']]

@@ -28,6 +28,7 @@ SCENARIOS = {
     "confirm": "silent-loss",
     "excess": "excess",
     "fallback": "excess",
+    "weights": "even-fill",
 }
 
 # The test that tells of a rule which takes a rare schedule: seeds would meet it by luck alone, or
@@ -125,6 +126,8 @@ MUTATIONS = {
                  "for (size_t i = 0; look->owed && i < p->n_copies; i++) {", "for (size_t i = 0; false; i++) {"),
     "peers-changed": ("R10: a wake row is deleted although a walk may have missed its copy", "src/planning/spent_wakes.c",
                       "\tclear(&spent->sealed);\n\tpthread_mutex_lock(", "\tpthread_mutex_lock("),
+    "weights": ("placement ignores the capacity of a node", "src/reconcile/placement.c",
+                "return peer->weight.size > 0 ? peer->weight.size : 1;", "return 1;"),
     "lane-guard": ("R22: each lane has an unpin guard of its own", "src/planning/replan.c",
                    "if (!options->role)", "if (true)"),
     "lane-room": ("R22: each lane reserves room for itself", "src/planning/replan.c",

@@ -11,6 +11,9 @@
 #define MANY  300
 #define NEVER 11 /* nobody has it, and nobody will */
 
+#define FILL_BATCH     20
+#define FILL_PIN_BYTES UINT64_C(10000000)
+
 struct story {
 	struct sim *sim;
 	struct role_fiber *rf;
@@ -782,7 +785,74 @@ static void excess(struct role_fiber *rf)
 	end(&s);
 }
 
+/* Asks for one copy each of FILL_BATCH new CIDs. */
+static void pin_new_content(struct story *s)
+{
+	const struct pins_call call = { .owner = SIM_OWNER_NAME(0), .route = SLICE_LIT("sim") };
+	struct pin_ask asks[FILL_BATCH];
+	struct pins_result results[FILL_BATCH];
+	struct cid cids[FILL_BATCH];
+	struct err err = { 0 };
+	uint64_t mark;
+
+	for (unsigned i = 0; i < FILL_BATCH; i++) {
+		char text[sizeof(s->sim->texts[0])];
+
+		cids[i] = s->sim->cids[0];
+		rand_fill(&s->sim->rand.base, cids[i].bytes + cids[i].len - 32, 32);
+		cid_text(&cids[i], 0, text);
+		fake_kubo_content(s->sim->kubos, text, FILL_PIN_BYTES, 1);
+		for (unsigned n = 0; n < SIM_NODES; n++)
+			fake_kubo_fetch(s->sim->kubos, n, text, US_PER_S);
+		asks[i] = (struct pin_ask){
+			.cid = cid_slice(&cids[i]), .given = ASK_REPLICAS, .rf_min = 1, .rf_max = 1
+		};
+	}
+	expect(s,
+	       pins_create(s->pins, &call, asks, FILL_BATCH, s->mem, results, &mark, &err) &&
+		       results[FILL_BATCH - 1].outcome == PINS_DONE,
+	       "the pins are accepted");
+}
+
+/* Nodes of unequal size are filled to half of their total capacity. */
+static void even_fill(struct role_fiber *rf)
+{
+	static const uint64_t capacity_pins[SIM_NODES] = { 200, 400, 800, 2000 };
+	struct story s = begin(rf);
+	uint64_t total_pins = 0, stored_bytes = 0;
+	double emptiest = 100, fullest = 0;
+
+	for (unsigned n = 0; n < SIM_NODES; n++) {
+		fake_kubo_knobs(s.sim->kubos, n)->storage_max = capacity_pins[n] * FILL_PIN_BYTES;
+		total_pins += capacity_pins[n];
+	}
+	everybody(&s);
+	for (uint64_t asked = 0; asked < total_pins / 2; asked += FILL_BATCH) {
+		pin_new_content(&s);
+		pass(&s, 10 * US_PER_S);
+	}
+	pass(&s, US_PER_MIN);
+	for (unsigned n = 0; n < SIM_NODES; n++) {
+		const uint64_t bytes = fake_kubo_bytes(s.sim->kubos, n, NULL);
+		const double percent =
+			100 * (double)bytes / (double)(capacity_pins[n] * FILL_PIN_BYTES);
+
+		sim_trace(s.sim, "kubo %u is %.1f %% full", n, percent);
+		emptiest = percent < emptiest ? percent : emptiest;
+		fullest = percent > fullest ? percent : fullest;
+		stored_bytes += bytes;
+	}
+	expect(&s, stored_bytes / FILL_PIN_BYTES == total_pins / 2, "each CID is stored once");
+	if (fullest - emptiest > 10)
+		sim_violated(s.sim, "the nodes are between %.1f and %.1f %% full", emptiest,
+			     fullest);
+	end(&s);
+}
+
 const struct sim_scenario sim_scenarios[] = {
+	{ .name = "even-fill",
+	  .what = "nodes of unequal size fill at the same pace",
+	  .story = even_fill },
 	{ "two-owners", "one copy for two owners goes with the last", { 0 }, two_owners },
 	{ "drain", "a drained peer's copies are elsewhere before they go", { 0 }, drain },
 	{ "silent-loss",
