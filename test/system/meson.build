@@ -163,6 +163,7 @@ foreach name, t : {
   'new_version': ['new_version_test.py', ['NewVersion'], []],
   'new_version_cluster': ['new_version_test.py', ['OnCluster'], ['once', 'more']],
   'new_version_limits': ['new_version_test.py', ['Limits', 'Transfers'], ['more']],
+  'upload_crossings': ['upload_crossings_test.py', [], ['once', 'full']],
   'new_version_old_server': ['new_version_test.py', ['OldServer'], ['once', 'full']],
   'outside_errors': ['outside_errors_test.py', [], ['once', 'more']],
   'nginx': ['balancers_test.py', ['BehindNginx', 'SmallBodyLimit'], ['more']],
