@@ -3,6 +3,10 @@
 #
 #   export NATS_PASSWORD=... GRAFANA_PASSWORD=...
 #   docker compose -f deploy/compose/full-stack.yaml up -d --build
+#   docker compose -f deploy/compose/full-stack.yaml exec server pinfold status
+#
+# Grafana is at http://127.0.0.1:3000, with the user admin. For the spend dashboard, set
+# PINFOLD_BILLING_KEY to a key with the role billing, and run `up` again.
 name: pinfold-stack
 
 x-pinfold: &pinfold
