@@ -228,11 +228,7 @@ class EachCommand(Installation):
         subjects = self.items().get("node_jobs_failing", {}).get("affected", [])
         self.proxy.broken = []
         for remedy in [subject["remedy"] for subject in subjects if "`" in subject["remedy"]]:
-            said = self.apply(remedy, code=None)
-            if "The repair is retried" in said.stderr:  # the worker's own retry has come first, and still runs
-                until(lambda: "pins_damaged" not in self.items(), "that repair ends")
-                said = self.apply(remedy, code=None)
-            self.assertEqual(said.returncode, 0, said.stderr)
+            self.apply(remedy)
         until(lambda: ERROR not in json.dumps(self.items()), "the real command passes its test")
         until(lambda: not self.items().keys() & {"node_jobs_failing", "nodes_cannot_write"}, "the node is sound")
 

@@ -45,6 +45,7 @@ static void take_order(struct node *node)
 	pthread_mutex_unlock(&node->worker->lock);
 	if (deep) {
 		repair_reconsider(node);
+		node_tell_all(node, EVENT_HURRY); /* the round skips the damaged copies */
 		scrub_restart(node);
 		node->scrub.ordered = true;
 		node->verify_scrubbed = node->scrub.counts;

@@ -196,6 +196,29 @@ static void corrupt_blocks_are_kept_until_each_has_a_source(void **state UNUSED)
 		assert_true(fake_kubo_has(r->fake, 0, roles_text(r, i)));
 }
 
+static void a_deep_check_retries_a_repair_and_waits_for_it(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+	const struct node *node = r->worker->nodes[0];
+
+	fake_kubo_withdraw(r->fake, 0, roles_text(r, 0));
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_MISSING);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, 3 * US_PER_H);
+	while (node->n_repairing == 0)
+		roles_run(r, US_PER_S);
+	while (node->n_repairing > 0) /* the pause before the next attempt begins */
+		roles_run(r, US_PER_S);
+
+	fake_kubo_offer(r->fake, 0, roles_text(r, 0), 5 * US_PER_S);
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	for (unsigned i = 0; i < 600 && node->verification.state != VERIFY_DONE; i++)
+		roles_run(r, US_PER_S / 10);
+	assert_int_equal(node->verification.state, VERIFY_DONE);
+	assert_int_equal(node->counts.damaged, 0);
+	assert_int_equal(node->verification.scrubbed.repaired, 1);
+}
+
 static void a_source_whose_block_is_corrupt_too_has_its_own_copies_checked(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 30 * US_PER_DAY);
@@ -410,6 +433,7 @@ int main(void)
 		cmocka_unit_test(a_second_timeout_is_damage),
 		cmocka_unit_test(one_run_of_repo_verify_serves_all_corrupt_copies),
 		cmocka_unit_test(corrupt_blocks_are_kept_until_each_has_a_source),
+		cmocka_unit_test(a_deep_check_retries_a_repair_and_waits_for_it),
 		cmocka_unit_test(a_source_whose_block_is_corrupt_too_has_its_own_copies_checked),
 		cmocka_unit_test(a_node_that_does_not_answer_is_no_source),
 		cmocka_unit_test(other_copies_that_lose_a_corrupt_block_are_found),
