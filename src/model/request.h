@@ -77,8 +77,9 @@ struct fact {
  * releases older content, or a restore, which reuses blocks that no scrub has covered. */
 #define CREATE_READ_FIRST "read first"
 
-/* The `reason` of the end of a request that was never live, and only lets a refused upload be unpinned. */
-#define END_UPLOAD_REFUSED "its upload was refused"
+/* The `reason` of the end of a request whose call was refused: an upload, or a replacement that was rolled back.
+ * Its owner never had that pin, so the end is no removal and cannot be undone. */
+#define END_CALL_REFUSED "its call was refused"
 
 enum request_life {
 	REQUEST_ABSENT, /* no creation row (yet): does not exist */

@@ -12,7 +12,7 @@ bool lost_found_was_removed(const struct request *r)
 {
 	if (r->life != REQUEST_ENDED || r->end->cause != END_BY_OWNER)
 		return false;
-	return !request_is_entry(r) && !slice_eq_str(r->end->reason, END_UPLOAD_REFUSED);
+	return !request_is_entry(r) && !slice_eq_str(r->end->reason, END_CALL_REFUSED);
 }
 
 /* The time decides only whether a pin is expiring or has failed. */

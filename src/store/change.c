@@ -209,6 +209,8 @@ void end_record_write(const struct store *store, const struct cid_view *view,
 
 	if (!store->record_end || !r->end || !was)
 		return;
+	if (slice_eq_str(r->end->reason, END_CALL_REFUSED))
+		return;
 	row = *was;
 	if (row_is_kept(was)) {
 		if (r->life != REQUEST_ENDED) /* its replacement is recorded already */

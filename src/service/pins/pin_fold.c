@@ -364,7 +364,10 @@ static void remove_request(struct folding *f, struct pin_item *item, const struc
 	} else if (r && r->life == REQUEST_LIVE && fails_condition(item, r)) {
 		refuse_changed(f, item, r);
 	} else if (r && r->life == REQUEST_LIVE) {
-		end(f, item, (struct fact){ .cause = END_BY_OWNER, .reason = f->group->reason });
+		const struct slice reason =
+			item->rolls_back ? SLICE_LIT(END_CALL_REFUSED) : f->group->reason;
+
+		end(f, item, (struct fact){ .cause = END_BY_OWNER, .reason = reason });
 		f->live--;
 	} else if (r && r->life == REQUEST_ENDED &&
 		   (item->rev || (item->again && r->end->cause == END_BY_OWNER))) {
@@ -399,8 +402,7 @@ static void discard(struct folding *f, struct pin_item *item, const struct reque
 	if (r || item->rev || too_many_facts(f, item))
 		return;
 	f->seen = rev = version_next(f->seen, f->now_us, f->group->instance);
-	end(f, item,
-	    (struct fact){ .cause = END_BY_OWNER, .reason = SLICE_LIT(END_UPLOAD_REFUSED) });
+	end(f, item, (struct fact){ .cause = END_BY_OWNER, .reason = SLICE_LIT(END_CALL_REFUSED) });
 	add_fact(f, item,
 		 (struct fact){ .kind = FACT_CREATE,
 				.created_at = item->created_at,

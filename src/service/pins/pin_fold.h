@@ -38,6 +38,7 @@ struct pin_item {
 	struct slice heir_cid; /* SUPERSEDE */
 	uint64_t if_rev;       /* REVISE, REMOVE; 0 = any */
 	bool again;            /* somebody may have done it before, under the same key */
+	bool rolls_back;       /* REMOVE: of a replacement whose old request has gone */
 	int64_t claimed_until; /* then somebody else may do it under the same key; 0: nobody may */
 	int64_t now_us;        /* when it was (first) asked: what a ttl counts from, retry_at */
 	uint64_t rev;          /* the last revision that was made for it; 0: none yet */

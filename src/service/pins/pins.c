@@ -307,7 +307,9 @@ static bool exchange(struct verb_call *v, struct ulid old, struct slice old_cid,
 		return err_wrap(err, "cannot remove the replaced pin");
 	if (end.outcome == PINS_DONE)
 		return catch_up(v, e, end.last, err);
-	end = (struct pin_item){ .verb = VERB_REMOVE, .id = e->item.id, .cid = e->item.cid };
+	end = (struct pin_item){
+		.verb = VERB_REMOVE, .id = e->item.id, .cid = e->item.cid, .rolls_back = true
+	};
 	if (!verb_change_items(v, items, 1, err))
 		return err_wrap(err, "cannot roll back a replacement");
 	*e->result = (struct pins_result){ .outcome = PINS_NOT_FOUND, .why = "" };

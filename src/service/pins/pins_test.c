@@ -15,21 +15,31 @@
 #include "service/forgotten.h"
 #include "service/op_log.h"
 #include "service/pins/pin_ask.h"
+#include "service/removals.h"
 #include "service/store_test.h"
 
 struct fixture {
 	struct test_store s;
 	struct bus *bus;
 	struct pins *pins;
-	enum store_mem_fate next_fate; /* of the next write in loose mode */
-	unsigned fate_in;              /* calls until then */
+	enum store_mem_fate next_fate;     /* of the next write in loose mode */
+	unsigned fate_in;                  /* calls until then */
+	const struct ulid *racing_removal; /* this pin is removed just before the next write */
 };
 
-static enum store_mem_fate fate(void *ctx, void *instance UNUSED, enum store_mem_call call UNUSED,
+static enum pins_outcome remove_pin(struct fixture *f, struct ulid id, const char *key);
+
+static enum store_mem_fate fate(void *ctx, void *instance UNUSED, enum store_mem_call call,
 				const struct store_write *write UNUSED)
 {
 	struct fixture *f = ctx;
 
+	if (f->racing_removal && call != STORE_MEM_READ) {
+		const struct ulid id = *f->racing_removal;
+
+		f->racing_removal = NULL;
+		assert_int_equal(remove_pin(f, id, ""), PINS_DONE);
+	}
 	if (f->fate_in == 0 || --f->fate_in > 0)
 		return FATE_LAND;
 	return f->next_fate;
@@ -611,6 +621,28 @@ static void an_expiry_counts_from_a_clock_that_was_set_back(void **state)
 	assert_int_equal(result.pin->expires_at, until.expires_at);
 }
 
+static void a_replacement_that_is_rolled_back_leaves_no_undo(void **state)
+{
+	struct fixture *f = *state;
+	const struct removal_query query = { .owner = alice.owner,
+					     .filter = &(struct pin_filter){ 0 },
+					     .limit = 10 };
+	const struct pin_ask ask = ask_for(f, 2, "");
+	struct pins_result result;
+	struct removal_page page;
+	struct err err = { 0 };
+	struct ulid old;
+	uint64_t mark;
+
+	removals_keep(f->s.store);
+	old = create(f, ask_for(f, 1, "")).request_id;
+	f->racing_removal = &old;
+	assert_true(pins_replace(f->pins, &alice, old, &ask, f->s.mem, &result, &mark, &err));
+	assert_int_equal(result.outcome, PINS_NOT_FOUND);
+	assert_true(removals_list(f->s.store, &query, f->s.mem, &page, &err));
+	assert_int_equal(page.n, 1);
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
 int main(void)
@@ -629,6 +661,8 @@ int main(void)
 		TEST(the_only_process_takes_claims_of_those_before_it_over_at_once),
 		TEST(what_changed_nothing_leaves_its_key_free),
 		TEST(replacing_ends_the_old_in_favour_of_the_new),
+		cmocka_unit_test_setup_teardown(a_replacement_that_is_rolled_back_leaves_no_undo,
+						setup_loose, teardown),
 		TEST(an_expiry_counts_from_a_clock_that_was_set_back),
 		TEST(another_owner_sees_and_touches_nothing),
 		TEST(many_threads_with_one_key_make_one_request),
