@@ -148,6 +148,8 @@ void site_see_dnslink(struct site *site, const char *name, enum dnslink found, c
 	domain->error = error;
 	if (found == DNSLINK_NONE && domain->verified_at != 0 && domain->misses++ == 0)
 		domain->missing_since = now_us;
+	if (domain->missing_since > now_us) /* the clock was ahead */
+		domain->missing_since = now_us;
 	is_gone = found == DNSLINK_NONE && domain->misses >= MISSES_MIN &&
 		  now_us - domain->missing_since >= MISSING_US;
 	if (found == DNSLINK_OTHER || is_gone)

@@ -190,6 +190,13 @@ static void a_missing_record_ends_a_claim_after_an_hour_of_checks(void **state U
 	assert_true(stays_verified(site, DNSLINK_OURS, 1, 1, &now_us));
 	assert_true(stays_verified(site, DNSLINK_NONE, 6, 10 * US_PER_MIN, &now_us));
 	assert_false(stays_verified(site, DNSLINK_NONE, 1, 10 * US_PER_MIN, &now_us));
+
+	/* The clock is a year ahead at the first miss. */
+	assert_true(stays_verified(site, DNSLINK_OURS, 1, 1, &now_us));
+	assert_true(stays_verified(site, DNSLINK_NONE, 1, 365 * US_PER_DAY, &now_us));
+	now_us -= 365 * US_PER_DAY;
+	assert_true(stays_verified(site, DNSLINK_NONE, 6, 10 * US_PER_MIN, &now_us));
+	assert_false(stays_verified(site, DNSLINK_NONE, 1, 10 * US_PER_MIN, &now_us));
 }
 
 int main(void)
