@@ -37,6 +37,13 @@ static void only_changes_and_renewals_are_written(void **state UNUSED)
 	failure.subject = "b";
 	assert_true(job_reporter_update(&reporter, list, &err));
 	assert_stored(&reporter, "reader", "server: second");
+	failure.reason = "long";
+	failure.is_long = true;
+	assert_true(job_reporter_update(&reporter, list, &err));
+	failure.reason = "second";
+	assert_stored(&reporter, "reader", "server: long");
+	failure.is_long = false;
+	assert_true(job_reporter_update(&reporter, list, &err));
 
 	t.now += JOB_REPORT_LIFE_US + 1;
 	assert_stored(&reporter, "reader", "");

@@ -3,13 +3,16 @@
 
 import itertools
 import json
+import os
 import pathlib
+import re
 import threading
 
 import node_faults
 import servers
 from distributed import Proxy, Worker, two_servers
 from node_faults import failed, provoked, results
+from scrub_test import add, corrupt
 from servers import until
 
 SAYS = {
@@ -201,11 +204,7 @@ class Crossings(servers.Story):
         cls.nodes = cls.kubos.nodes
 
     def test_every_server_shows_and_runs_the_checks_of_remote_nodes(self):
-        scylla = servers.FakeScylla()
-        self.addCleanup(scylla.stop)
-        first, second, *_ = processes = two_servers(self.dir / "cluster", self.nodes, scylla)
-        for process in processes:
-            self.addCleanup(process.stop)
+        first, second, *_ = self.serve_cluster()
         node = self.nodes[1]
         for server in (first, second):
             until(lambda server=server: set(failed(server, node)) == {"hash_on_read", "storage_max"}, "it is checked")
@@ -213,6 +212,57 @@ class Crossings(servers.Story):
         second.cli("peer", "check", node.id, code=1)
         self.assertEqual(set(failed(first, node)), {"hash_on_read"})
         self.assertEqual({results(first, node)[name]["result"] for name in ("connect", "commands", "own_gc")}, {"ok"})
+
+    def serve_cluster(self):
+        scylla = servers.FakeScylla()
+        self.addCleanup(scylla.stop)
+        processes = two_servers(self.dir / self._testMethodName[:30], self.nodes, scylla)
+        for process in processes:
+            self.addCleanup(process.stop)
+        return processes
+
+    def test_a_take_down_through_another_server_collects_nothing_on_a_shared_store(self):
+        node_faults.share_blocks(*self.nodes)
+        self.addCleanup(node_faults.share_blocks, *self.nodes, shares=False)
+        first, second, *workers = self.serve_cluster()
+        noticed, kept = (node.put_block(f"of node {node.n}".encode()) for node in self.nodes)
+        for cid, node in zip((noticed, kept), self.nodes, strict=True):
+            pin = second.pin(cid, replicas=1, allocations=[node.id])
+            until(lambda pin=pin: second.status(pin) == "pinned", "it is pinned")
+        until(lambda: all("block_store" in failed(second, node) for node in self.nodes), "both nodes are named")
+        for process in (first, *workers):
+            process.kill()
+            process.start()
+        until(lambda: [peer["up"] for peer in second.peers()] == [True, True], "the nodes are up again")
+        second.cli("deny", "add", noticed)
+        second.cli("pin", "rm", "--cid", noticed, "--all-owners", "--yes")
+        until(lambda: self.nodes[0].pinned(noticed) is None, "it is unpinned")
+        for server in (first, second):
+            refusal = server.cli("node", "gc", self.nodes[0].id, "--force", "--wait", code=1).stderr
+            self.assertIn("shares its block store", refusal)
+        self.assertTrue(self.nodes[1].has(kept))
+
+    def test_another_server_shows_and_dismisses_a_count_of_corrupt_blocks(self):
+        first, second, worker, _ = self.serve_cluster()
+        node, cid = self.nodes[0], add(first, os.urandom(100), "--wait", "--replicas", "2", "--raw-leaves")["cid"]
+
+        def counts():
+            return [re.findall("corrupt blocks found: (.*)", p.cli("status").stdout) for p in (first, second)]
+
+        def rot():
+            corrupt(node, cid)
+            second.cli("node", "verify", node.id, "--deep", "--wait", code=None)
+            until(lambda: node.rpc("block/get", arg=cid, offline="true").status == 200, "it is repaired")
+
+        rot()
+        until(lambda: counts() == [["1"]] * 2, "both servers show it")
+        second.cli("status", "--dismiss", "nodes_corrupt_blocks")
+        until(lambda: counts() == [[]] * 2, "it is dismissed on both")
+        worker.kill()
+        worker.start()
+        until(lambda: second.cli("node", "verify", node.id, "--wait", code=None).returncode == 0, "it is back")
+        rot()
+        until(lambda: counts() == [["2, of which 1 are new"]] * 2, "the count has survived the worker")
 
     def test_the_node_of_an_old_worker_is_not_checked(self):
         p = servers.Pinfold(self.dir / "mixed", [self.nodes[1].url]).start()

@@ -55,11 +55,25 @@ static void faults_and_misses_are_checked_sooner_and_many_nodes_later(void **sta
 	assert_next(&s, false, CHECKUP_CONNECTIONS, 20 * CHECK_CONNECT_US);
 }
 
+static void a_gateway_that_fails_between_checks_makes_the_whole_check_due(void **state UNUSED)
+{
+	struct check_schedule s = { .has_gateway = true };
+
+	check_schedule_see(&s, true, 0, NOW);
+	check_schedule_done(&s, CHECKUP_ALL, CHECKUP_SETTLED, 1, NOW);
+	assert_next(&s, true, CHECKUP_GATEWAY, CHECK_GATEWAY_US);
+	check_schedule_done(&s, CHECKUP_GATEWAY, CHECKUP_SETTLED, 1, NOW + CHECK_GATEWAY_US);
+	assert_next(&s, true, CHECKUP_GATEWAY, 2 * CHECK_GATEWAY_US);
+	check_schedule_done(&s, CHECKUP_GATEWAY, CHECKUP_UNSETTLED, 1, NOW + 2 * CHECK_GATEWAY_US);
+	assert_next(&s, true, CHECKUP_REPEAT, 2 * CHECK_GATEWAY_US);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_node_is_checked_when_it_comes_up_returns_and_daily),
 		cmocka_unit_test(faults_and_misses_are_checked_sooner_and_many_nodes_later),
+		cmocka_unit_test(a_gateway_that_fails_between_checks_makes_the_whole_check_due),
 	};
 	return cmocka_run_group_tests_name("role/checker/schedule", tests, NULL, NULL);
 }
