@@ -1,5 +1,5 @@
 project('pinfold', 'c',
-  version: '0.5.0',
+  version: '0.6.0',
   meson_version: '>=1.0',
   default_options: ['c_std=gnu17', 'warning_level=2', 'b_ndebug=false',
                     'buildtype=debugoptimized', 'b_pie=true'])
