@@ -180,7 +180,7 @@ static bool serve(struct server *s, struct conn *c)
 		if (!after_answer(s, c))
 			return false;
 	}
-	return flush(s, c);
+	return c->blocked || flush(s, c); /* only on_event() continues a listing that has blocked */
 }
 
 static bool read_more(struct server *s, struct conn *c)
