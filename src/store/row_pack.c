@@ -22,9 +22,11 @@ static size_t length_of(enum column_kind kind, const void *member)
 	return ((const struct slice *)member)->len;
 }
 
-static bool is_zero(enum column_kind kind, const void *member)
+bool column_is_zero(const struct column *column, const void *row)
 {
 	static const uint8_t zeros[16];
+	const void *member = (const uint8_t *)row + column->offset;
+	const enum column_kind kind = column->kind;
 
 	return widths[kind] > 0 ? memcmp(member, zeros, widths[kind]) == 0
 				: length_of(kind, member) == 0;
@@ -74,7 +76,7 @@ void row_pack(enum table table, const void *row, struct buf *out)
 		const struct column *column = &schema->columns[i];
 		const void *member = (const uint8_t *)row + column->offset;
 
-		if (is_zero(column->kind, member))
+		if (column_is_zero(column, row))
 			continue;
 		buf_add_byte(out, (uint8_t)i);
 		put_member(column->kind, member, out);

@@ -9,6 +9,9 @@
 #include "base/buf.h"
 #include "store/schema.h"
 
+/* Whether the column of `row` is zero or empty. */
+bool column_is_zero(const struct column *column, const void *row);
+
 /* Appends all columns of `row`. */
 void row_pack(enum table table, const void *row, struct buf *out);
 

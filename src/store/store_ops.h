@@ -27,6 +27,8 @@ struct store_write {
 		version; /* R4: where others write too a lower one loses; 0: now.  Where lock() holds
 			     all of them off the last write stays: compare under the lock */
 	const void *row;
+	/* No write ever gives this row other values, so a back end need not overwrite a column with zero. */
+	bool is_immutable;
 };
 
 struct passed_over { /* what could not be read, and why the first of it could not */

@@ -391,7 +391,8 @@ static void fact_write(const struct fact *fact, uint32_t bucket, enum write_kind
 	write_list_add(out, (struct store_write){ .table = TABLE_PINS_BY_CID,
 						  .kind = kind,
 						  .version = version,
-						  .row = row });
+						  .row = row,
+						  .is_immutable = true });
 }
 
 static void copy_write(const struct copy *copy, struct slice cid, uint32_t bucket,

@@ -50,13 +50,16 @@ static struct slice write_values(struct flight *f, const struct store_write *w, 
 	bool deletes = w->kind == WRITE_DELETE;
 	VALUES v = { 0 };
 
+	assert(!w->is_immutable || w->group == 0);
 	if (dated && !layout_dates_last(&what))
 		values_add_number(&v, (int64_t)w->version);
 	/* An UPDATE names the values first. */
 	if (!deletes && w->group)
 		values_add_group(&v, w->table, w->group, w->row);
 	values_add_key(&v, f->store->statements.stripes, w->table, w->row);
-	if (!deletes && !w->group)
+	if (!deletes && w->is_immutable)
+		values_add_sparse(&v, w->table, w->row);
+	else if (!deletes && !w->group)
 		values_add_group(&v, w->table, 0, w->row);
 	if (dated && layout_dates_last(&what))
 		values_add_number(&v, (int64_t)w->version);

@@ -227,6 +227,43 @@ static bool merge_stripes(struct reading_source *source, const struct store_read
 	return ok;
 }
 
+struct counted_reading {
+	const struct store_reading *what;
+	size_t given;
+	bool enough;
+};
+
+static bool give_counted(void *ctx, const void *row)
+{
+	struct counted_reading *c = ctx;
+	const bool wants_more = c->what->each(c->what->ctx, row);
+
+	c->enough = ++c->given == c->what->query->limit || !wants_more;
+	return !c->enough;
+}
+
+/* For stripes that are in the order of the key.  A large table fills a page from the first one, and a small
+ * table takes few round trips, because each group is four times as large as the one before. */
+static bool read_in_groups(struct reading_source *source, const struct store_reading *what,
+			   const uint8_t *stripes, size_t n, struct err *err)
+{
+	struct counted_reading counted = { .what = what };
+	struct store_query q = *what->query;
+	const struct store_reading part = { .query = &q, .each = give_counted, .ctx = &counted };
+	struct reading first = reading_in_stripe(source, &part, stripes[0]);
+
+	if (!reading_run(&first, err))
+		return false;
+	for (size_t at = 1, group = 4; at < n && !counted.enough; at += group, group *= 4) {
+		if (q.limit > 0)
+			q.limit = what->query->limit - counted.given;
+		if (!merge_stripes(source, &part, stripes + at, n - at < group ? n - at : group,
+				   err))
+			return false;
+	}
+	return true;
+}
+
 static bool names_record(const struct store_query *q)
 {
 	return q->table == TABLE_EVENT_LOG && q->n_equal == table_schema(q->table)->n_key;
@@ -284,5 +321,9 @@ bool merge_read(struct reading_source *source, const struct store_reading *what,
 	if (merge_is_needless(source, what, &r))
 		return reading_run(&r, err);
 	n = stripes_wanted(source->statements->stripes, what->query, stripes);
-	return n == 0 || reading_is_empty(&r) || merge_stripes(source, what, stripes, n, err);
+	if (n == 0 || reading_is_empty(&r))
+		return true;
+	if (what->query->table == TABLE_PINS_BY_PEER)
+		return read_in_groups(source, what, stripes, n, err);
+	return merge_stripes(source, what, stripes, n, err);
 }

@@ -3,6 +3,7 @@
  *
  * The first page of every stripe is requested at once, and for most queries that is all.  A stripe
  * with more rows is read on when the merge gets to its end.  At most some 32,000 rows are buffered.
+ * The stripes of pins_by_peer follow each other in key order, and are read only as far as needed.
  */
 #pragma once
 

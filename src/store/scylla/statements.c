@@ -3,6 +3,7 @@
 #include <assert.h>
 
 #include "cql/token.h"
+#include "store/row_pack.h"
 
 void values_add_column(struct values *v, const struct column *column, const void *row)
 {
@@ -42,6 +43,19 @@ void values_add_group(struct values *v, enum table table, uint8_t group, const v
 	for (unsigned i = schema->n_key; i < schema->n_columns; i++)
 		if (group == 0 || schema->columns[i].group == group)
 			values_add_column(v, &schema->columns[i], row);
+}
+
+void values_add_sparse(struct values *v, enum table table, const void *row)
+{
+	const struct table_schema *schema = table_schema(table);
+
+	for (unsigned i = schema->n_key; i < schema->n_columns; i++) {
+		if (column_is_zero(&schema->columns[i], row))
+			cql_put_unset(&v->bytes);
+		else
+			layout_put(&schema->columns[i], row, &v->bytes);
+		v->n++;
+	}
 }
 
 static size_t place_of(const struct layout_statement *s)

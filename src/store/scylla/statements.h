@@ -28,6 +28,8 @@ void values_add_place(struct values *v, int64_t token);
 void values_add_key(struct values *v, struct stripes *stripes, enum table table, const void *row);
 /* The value columns of one group; 0: all. */
 void values_add_group(struct values *v, enum table table, uint8_t group, const void *row);
+/* All value columns, with those that are zero left unset.  ScyllaDB charges for each cell. */
+void values_add_sparse(struct values *v, enum table table, const void *row);
 
 /* A place for each struct layout_statement. */
 #define GROUPS     4

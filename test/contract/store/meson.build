@@ -57,6 +57,8 @@ test('scylla_logs', executable('scylla_logs_test', 'scylla_logs_test.c', 'writte
   env: fakescylla, suite: ['contract', 'cql', 'no-tsan', 'more'], timeout: 300)
 test('scylla_stripes', executable('scylla_stripes_test', 'scylla_stripes_test.c',
   dependencies: [store, store_scylla, fake_scylla, cmocka]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
+test('scylla_costs', executable('scylla_costs_test', 'scylla_costs_test.c',
+  dependencies: [store, store_scylla, fake_scylla, cmocka]), env: fakescylla, suite: ['contract', 'cql'], timeout: 120)
 scylla_deleted = executable('scylla_deleted_test', 'scylla_deleted_test.c',
   dependencies: [store, store_scylla, fake_scylla, cmocka])
 test('scylla_deleted', scylla_deleted, env: fakescylla, suite: ['contract', 'cql', 'no-tsan', 'full'], timeout: 300)
