@@ -2,8 +2,8 @@
 
 #include <assert.h>
 
-#define PER_IMPORTED_PIN  6.5
-#define PER_IMPORTED_COPY 2.5
+#define PER_IMPORTED_PIN  5.8
+#define PER_IMPORTED_COPY 2.0
 #define PER_REPAIRED_COPY 33.0
 #define PER_IDLE_SERVER   19.0
 #define PER_IDLE_NODE \

@@ -26,10 +26,10 @@ static void an_import_grows_with_its_rate_and_its_copies(void **state UNUSED)
 {
 	struct request_load load = BASE;
 
-	assert_float_equal(request_rates_of(&load).import, 1400, 0.01);
+	assert_float_equal(request_rates_of(&load).import, 1180, 0.01);
 	load.replicas = 1;
 	load.import_rate = 10;
-	assert_float_equal(request_rates_of(&load).import, 90, 0.01);
+	assert_float_equal(request_rates_of(&load).import, 78, 0.01);
 }
 
 static void a_repair_is_cheaper_with_smaller_nodes(void **state UNUSED)

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/clock.h"
+#include "store/row_pack.h"
 #include "store/scylla/log_stripes.h"
 #include "store/scylla/tables.h"
 
@@ -40,8 +41,15 @@
 
 static const uint8_t answer[ANSWER_BYTES];
 
-static const struct fact_row creation = { .fact = { .cid = CID, .owner = OWNER } };
-static const struct fact_row revision = { .fact = { .cid = CID, .owner = OWNER, .name = NAME } };
+static const struct fact_row creation = {
+	.fact = { .cid = CID, .owner = OWNER, .created_at = DAY * US_PER_DAY, .cid_base = 'b' }
+};
+static const struct fact_row revision = { .fact = { .cid = CID,
+						    .owner = OWNER,
+						    .kind = FACT_REVISION,
+						    .name = NAME,
+						    .rf_min = 3,
+						    .rf_max = 3 } };
 static const struct copy_row copy = { .cid = CID };
 static const struct peer_pin peer_pin = { .peer_no = 1, .cid = CID };
 static const struct owner_pin owner_pin = {
@@ -97,10 +105,17 @@ static double row_bytes(enum table table, const void *row)
 {
 	const struct table_schema *schema = table_schema(table);
 	__attribute__((cleanup(buf_free_at_scope_end))) struct buf values = { 0 };
+	size_t stored = 0;
 
-	for (unsigned i = 0; i < schema->n_columns; i++)
+	for (unsigned i = 0; i < schema->n_columns; i++) {
+		const bool may_be_unset = table == TABLE_PINS_BY_CID && i >= schema->n_key;
+
+		if (may_be_unset && column_is_zero(&schema->columns[i], row))
+			continue;
 		layout_put(&schema->columns[i], row, &values);
-	return (double)(values.len - VALUE_SAVES * schema->n_columns + ROW_BYTES);
+		stored++;
+	}
+	return (double)(values.len - VALUE_SAVES * stored + ROW_BYTES);
 }
 
 /* ---- where they lie ---------------------------------------------------------------------- */

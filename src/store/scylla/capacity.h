@@ -12,8 +12,7 @@
  * tables need.  Sizes are before compression.  Tables that
  * stay small whatever is pinned are left out; any other table of the schema must have a shape.
  *
- * 2,000 pins on a node of Cassandra 5.0.9 had as many rows in each table as the model says, of a
- * size within 30 % of its own (2026-12-23; peer_open and wake were not compared).
+ * benchmarks.md compares the sizes with those on ScyllaDB.
  */
 #pragma once
 
