@@ -27,7 +27,7 @@ def report(bench: str, metric: str, value: float, unit: str, goal: float | None 
                       "goal": goal, "met": met}), flush=True)
 
 
-def note(text):
+def note(text: str) -> None:
     print(text, file=sys.stderr, flush=True)
 
 

@@ -1,4 +1,4 @@
-"""The rig of bench/plain and bench/dropin: one Cassandra node behind a proxy, and servers of either release on it."""
+"""The rig of the benchmarks of the cluster store: one database node behind a proxy, and servers on it."""
 
 import collections
 import contextlib
@@ -12,17 +12,13 @@ import re
 import subprocess
 import sys
 import time
-import urllib.request
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from database_node import Node, fetch, resident_mib, start_node, thread_cpu
 from driver import BUILD, ROOT, fake_kubo, free_port, stop
 
 HELPER = BUILD / "bench/plain_cql"
-# tools/cassandra favours a quick start, and stops the JIT at C1.  Its serial collector halts the node for about a
-# second when the heap is full, so the heap is large enough for a whole run.
-JVM = "-XX:TieredStopAtLevel=4 -XX:-UseDynamicNumberOfCompilerThreads -Xms8g -Xmx8g -Xmn600m"
-BACKGROUND_THREADS = re.compile("C[12] Compiler|Sweeper|Memtable|PerDisk|Compaction")
 OF_TIMERS = re.compile(
     r"SCAN (wake|pin_ttl_queue|peer_open)|"
     r"\S+ (leases|peers|settings|documents|job_cursor|local|api_keys|owners|owner_stripes|schema_version)$"
@@ -43,13 +39,6 @@ def start(stack: contextlib.ExitStack, *args: object, **more: Any) -> "subproces
     return process
 
 
-def fetch(url: str, key: str = "", data: bytes | None = None, content_type: str = "application/json") -> bytes:
-    headers = {"Content-Type": content_type} | ({"Authorization": f"Bearer {key}"} if key else {})
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(urllib.request.Request(url, data, headers), timeout=600) as reply:
-        return bytes(reply.read())
-
-
 def until(condition: Callable[[], object], what: str, seconds: float = 600, every: float = 0.2) -> None:
     end = time.monotonic() + seconds
     while time.monotonic() < end:
@@ -58,13 +47,6 @@ def until(condition: Callable[[], object], what: str, seconds: float = 600, ever
                 return
         time.sleep(every)
     sys.exit(f"waited in vain until {what}")
-
-
-def thread_cpu(pid: int) -> Iterator[tuple[str, str, float]]:
-    """The id, the name and the CPU seconds of each thread."""
-    for task in pathlib.Path(f"/proc/{pid}/task").iterdir():
-        with contextlib.suppress(OSError, IndexError):
-            yield task.name, (task / "comm").read_text().strip(), int((task / "schedstat").read_text().split()[0]) / 1e9
 
 
 def peer_id(seed: int) -> str:
@@ -88,14 +70,8 @@ class Cost:
 
 class Database:
     def __init__(self, stack: contextlib.ExitStack, home: pathlib.Path) -> None:
-        tool, env = ROOT / "tools/cassandra", os.environ | {"_JAVA_OPTIONS": JVM}
-        if "CASSANDRA_NODES_DIR" not in env:
-            env["CASSANDRA_NODES_DIR"] = str(home / "cassandra")
-            stack.callback(lambda: subprocess.run([tool, "wipe"], env=env, check=False))
-        node = json.loads(subprocess.check_output([tool, "start", "1"], env=env))
-        self.host, self.pid, self.port, self.control = node["host"], node["pid"], free_port(), free_port()
-        self.log = pathlib.Path(env["CASSANDRA_NODES_DIR"]) / "node1/log"
-        self.threads: dict[str, float] = {}
+        self.node: Node = start_node(stack, home)
+        self.host, self.port, self.control = self.node.host, free_port(), free_port()
         start(stack, HELPER, "proxy", f"{self.host}:{self.port}", f"{self.host}:9042", f"127.0.0.1:{self.control}")
         until(lambda: self.proxy("stats") is not None, "the proxy listens")
 
@@ -115,29 +91,20 @@ class Database:
             self.proxy("memory?on=0")
             self.proxy("delay?ms=0")
 
-    def pauses_s(self) -> list[float]:
-        """Each garbage collection that has stopped the node for more than 200 ms."""
-        return [int(ms) / 1000 for ms in re.findall(r"GC in (\d+)ms", self.log.read_text())]
-
-    def cpu_s(self) -> float:
-        """Without the JIT, flushes and compactions.  Threads that have ended still count."""
-        self.threads |= {tid: used for tid, name, used in thread_cpu(self.pid) if not BACKGROUND_THREADS.match(name)}
-        return sum(self.threads.values())
-
     def cost(self, action: Callable[[], object], n: int, pid: int) -> Cost:
         """What the action costs for each of its `n` operations, less what an idle node uses."""
-        idle = -self.cpu_s()
+        idle = -self.node.cpu_s()
         time.sleep(1)
-        idle += self.cpu_s()
+        idle += self.node.cpu_s()
         before, began = self.counts("Requests"), time.monotonic()
-        database, client = self.cpu_s(), sum(used for _, _, used in thread_cpu(pid))
+        database, client = self.node.cpu_s(), sum(used for _, _, used in thread_cpu(pid))
         action()
         each = {label: count / n for label, count in (self.counts("Requests") - before).items()}
         timers = sum(count for label, count in each.items() if OF_TIMERS.match(label))
         return Cost(
             requests=sum(each.values()) - timers,
             timer_requests=timers,
-            database_s=(self.cpu_s() - database - idle * (time.monotonic() - began)) / n,
+            database_s=(self.node.cpu_s() - database - idle * (time.monotonic() - began)) / n,
             client_s=(sum(used for _, _, used in thread_cpu(pid)) - client) / n,
             by_statement=each,
         )
@@ -268,8 +235,7 @@ class Service:
         until(lambda: self.wake_rows() <= rows or time.monotonic() > due, "the wake rows are gone", every=0.5)
 
     def resident_mib(self) -> float:
-        pages = sum(int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) for pid in self.pids)
-        return pages * os.sysconf("SC_PAGE_SIZE") / 2**20
+        return sum(map(resident_mib, self.pids))
 
     def lost_leases(self) -> int:
         logs = "".join(log.read_text() for log in self.home.glob("*.log"))

@@ -11,7 +11,10 @@ import (
 	"strings"
 )
 
-const opQuery, opResult, opPrepare, opExecute, opBatch = 7, 8, 9, 10, 13
+const opStartup, opQuery, opResult, opPrepare, opExecute, opBatch = 1, 7, 8, 9, 10, 13
+
+// A client that starts with this option of ScyllaDB has a second id for each prepared statement.
+const metadataIDOption = "SCYLLA_USE_METADATA_ID"
 
 var be = binary.BigEndian
 
@@ -106,13 +109,16 @@ func (it item) name() string {
 	return it.label
 }
 
-func itemsOf(frame []byte) (items []item) {
+func itemsOf(frame []byte, hasMetadataID bool) (items []item) {
 	w := wire(frame[9:])
 	switch frame[4] {
 	case opQuery:
 		return []item{{statement: describe(string(w.bytes()))}}
 	case opExecute:
 		it := item{statement: prepared[string(w.str())]}
+		if hasMetadataID {
+			w.str()
+		}
 		if w.take(3)[2]&1 != 0 {
 			it.values = w.values()
 		}

@@ -45,8 +45,9 @@ func note(items []item) *counts {
 }
 
 type asked struct {
-	counts    *counts
-	preparing string
+	counts        *counts
+	preparing     string
+	hasMetadataID bool
 }
 
 func takeAnswer(frame []byte, a asked) {
@@ -62,16 +63,28 @@ func takeAnswer(frame []byte, a asked) {
 			w.str()
 		}
 	}
+	if frame[1]&4 != 0 { // a custom payload, such as the replicas of a tablet
+		for range w.short() {
+			w.str()
+			w.bytes()
+		}
+	}
 	switch kind := w.int(); {
 	case kind == 2 && a.counts != nil:
 		flags, n := w.int(), w.int()
 		if flags&2 != 0 {
 			w.bytes()
 		}
+		if flags&8 != 0 { // a new metadata id
+			w.str()
+		}
 		w.columns(flags, n)
 		a.counts.Rows += w.int()
 	case kind == 4:
 		s, id := describe(a.preparing), string(w.str())
+		if a.hasMetadataID {
+			w.str()
+		}
 		flags, n := w.int(), w.int()
 		w.take(2 * w.int())
 		s.markers, s.metadata = w.columns(flags, n), bytes.Clone(w)
@@ -122,14 +135,18 @@ func serve(client net.Conn, node string) {
 		}
 	}()
 	r, w := bufio.NewReaderSize(client, 1<<16), bufio.NewWriterSize(db, 1<<16)
+	hasMetadataID := false
 	for frame := readFrame(r); frame != nil; frame = readFrame(r) {
-		var a asked
+		if frame[4] == opStartup {
+			hasMetadataID = bytes.Contains(frame, []byte(metadataIDOption))
+		}
+		a := asked{hasMetadataID: hasMetadataID}
 		var body []byte
 		mu.Lock()
 		if frame[4] == opPrepare {
 			text := wire(frame[9:])
 			a.preparing = string(text.bytes())
-		} else if items := itemsOf(frame); len(items) > 0 {
+		} else if items := itemsOf(frame, hasMetadataID); len(items) > 0 {
 			if a.counts = note(items); inMemory {
 				body = fromMemory(items, a.counts)
 			}
