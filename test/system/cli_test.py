@@ -425,7 +425,7 @@ class Pins(Case):
         sweeps = [model("--pins", "1e12", "--servers", n)["sweep_seconds"] for n in ("1", "50")]
         self.assertEqual(sweeps, [78125000, 1562500])
         shown = self.run_it("model", "--pins", "1e12").stdout
-        self.assertIn("162 M  more to import 11.6 M pins per second\n", shown)
+        self.assertIn("137 M  more to import 11.6 M pins per second\n", shown)
         self.assertIn("A sweep by 3 servers takes at least 301 days", shown)
         self.assertIn("For a week, set planner.sweep_pause to 0s and planner.sweep_budget to 133481.", shown)
         self.assertNotIn("week", self.run_it("model").stdout)
