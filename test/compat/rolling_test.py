@@ -4,6 +4,7 @@
 usage: rolling_test.py Rolling|Deliveries|FromSchema7|FromSchema6
 """
 
+import re
 from unittest import mock
 
 import servers
@@ -14,6 +15,16 @@ from origins_test import Gateway
 from servers import say, until
 
 from offsite import OffsiteStory
+
+# What a failed `store check` needs for its diagnosis, because the database is wiped afterwards.
+ROWS_OF_CID = [
+    f"SELECT {columns} FROM ipfs_pins.{table}_v5 WHERE cid = 0x{{}} ALLOW FILTERING"
+    for table, columns in {
+        "placements_by_cid": "peer_no, gen, desired, state_gen, state, stamp",
+        "peer_open": "peer_no, gen, desired, stamp, writetime(gen)",
+        "wake": "due_at, cause",
+    }.items()
+]
 
 
 class Upgrade(Faults):
@@ -96,7 +107,11 @@ class Upgrade(Faults):
     def end_and_check(self, member):
         self.work(100)
         self.end()
-        member.cli("store", "check", "--store", "scylla", "--data", str(member.dir), *flags(self.store))
+        store = ["--data", str(member.dir), *flags(self.store)]
+        check = member.cli("store", "check", "--store", "scylla", *store, code=None)
+        cids = re.findall(r"CID ([0-9a-f]+)$", check.stderr, re.M)
+        rows = [member.cli("cql", query.format(cid), *store).stdout for cid in cids for query in ROWS_OF_CID]
+        self.assertEqual(check.returncode, 0, "\n".join([check.stdout, check.stderr, *rows]))
 
 
 class Rolling(Upgrade):
