@@ -141,7 +141,8 @@ class Bus(WithNats):
         for pin in pins:
             self.p.unpin(pin)
         self.until(lambda: not {cid_of(n) for n in range(20)} & set(self.kubo.pins()), "all are unpinned")
-        self.assertGreaterEqual(lossy.dropped - before, 4 * 20)  # two assignments and two reports each
+        # The reports of the unpins follow Kubo's replies.
+        self.until(lambda: lossy.dropped - before >= 4 * 20, "two assignments and two reports of each are dropped")
 
     def test_bad_messages_become_dead_letters(self):
         url = self.start_nats()
