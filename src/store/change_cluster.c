@@ -311,7 +311,8 @@ static bool derive(struct changing *c, struct target **targets, size_t n,
 }
 
 /* A floor that a memo lacks means a repair, which may have written rows that the memo does not know.  If only
- * the copies were read, it may also mean a new record. */
+ * the copies were read, it may also mean a new record.  A floor of this change hides that one, so such a
+ * repair leaves a wake row as well. */
 static bool is_alone(const struct target *t, const struct cid_view *seen, enum view_part part)
 {
 	const bool needs_same_floor = !t->raised_floor && (t->memo || part == VIEW_COPIES);

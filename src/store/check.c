@@ -20,6 +20,7 @@ struct expected {
 	bool there;
 	bool late; /* what differs now was right when it was written */
 	uint64_t version;
+	bool contested; /* a memo may count on its absence, and would then never delete it */
 };
 
 struct mending { /* of one CID */
@@ -64,6 +65,7 @@ static void compare(struct mending *m, const struct expected *e, const void *sto
 	if (e->there ? stored && row_eq(e->table, stored, e->row) : !stored)
 		return;
 	found_wrong(m, e->table, e->late);
+	m->mended->contested |= e->contested && !stored;
 	write_list_add(m->derivation.out,
 		       (struct store_write){ .table = e->table,
 					     .kind = e->there ? WRITE_PUT : WRITE_DELETE,
@@ -250,7 +252,11 @@ static void expect_copy(struct mending *m, const struct copy *copy)
 	bool is_open = derive_peer_open(m->view, copy, &open), late = may_be_deferred(m);
 
 	expect(m, (struct expected){ TABLE_PINS_BY_PEER, &pin, derive_has_peer_pin(copy), late });
-	expect(m, (struct expected){ TABLE_PEER_OPEN, &open, is_open, late });
+	expect(m, (struct expected){ .table = TABLE_PEER_OPEN,
+				     .row = &open,
+				     .there = is_open,
+				     .late = late,
+				     .contested = is_open && late });
 }
 
 /* By a program that wrote no size yet. */

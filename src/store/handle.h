@@ -206,7 +206,7 @@ struct mended {
 	size_t rows[TABLE_COUNT];
 	enum table first; /* table of the first wrong row */
 	bool totals;      /* the writes change an owner's totals */
-	bool contested;   /* and another writer may make the same change */
+	bool contested;   /* another writer may repeat or overlook them, so a pass must follow */
 };
 bool views_mend(struct store *store, const struct view_wanted *views, size_t n, int64_t now_us,
 		struct write_list *out, struct mended *mended, struct err *err) MUST_CHECK;

@@ -240,6 +240,26 @@ static void a_new_request_may_meet_a_floor_that_is_ahead(void **state UNUSED)
 	expect_one_copy(r);
 }
 
+/* A sweep or `store check --repair` writes the deferred rows, and the memo does not know them.  Two
+ * reports in one change raise the floor, which hides the floor of the repair. */
+static void rows_that_a_repair_wrote_meanwhile_are_deleted(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start((struct roles_options){ .nodes = 2 });
+	const struct pin_ask two = { .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 };
+	const struct ulid id = roles_pin(r, "ada", 0, &two);
+	const struct slice cid = roles_cid(r, 0);
+	struct err err;
+	size_t wrong;
+
+	plan(r);
+	assert_int_equal(open_copies(r, 1) + open_copies(r, 2), 0);
+	assert_true(store_repair(r->store, &cid, 1, false, &wrong, &err));
+	assert_int_equal(open_copies(r, 1) + open_copies(r, 2), 2);
+	roles_run(r, 3 * US_PER_MIN);
+	assert_int_equal(status(r, id), STATUS_PINNED);
+	assert_int_equal(open_copies(r, 1) + open_copies(r, 2), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -253,6 +273,7 @@ int main(void)
 		cmocka_unit_test(deferred_copies_keep_their_reserved_space),
 		cmocka_unit_test(a_new_request_may_meet_a_stray_copy),
 		cmocka_unit_test(a_new_request_may_meet_a_floor_that_is_ahead),
+		cmocka_unit_test(rows_that_a_repair_wrote_meanwhile_are_deleted),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
