@@ -272,6 +272,22 @@ class Repairs:
 
 
 class Embedded(Repairs, OnKubo):
+    def test_a_move_names_the_counts_of_corrupt_blocks_that_nobody_has_seen(self):
+        p = self.serve(worker={"scrub_interval": "0s"})
+        cid = add(p, os.urandom(100), "--wait", "--replicas", "2", "--raw-leaves")["cid"]
+        for node in self.nodes:
+            p.cli("status", "--dismiss", "nodes_corrupt_blocks", code=None)
+            corrupt(node, cid)
+            p.cli("node", "verify", node.id, "--deep", "--wait", code=None)
+            until(lambda n=node: n.rpc("block/get", arg=cid, offline="true").status == 200, "it is repaired")
+            until(lambda: "corrupt blocks found: 1" in p.cli("status").stdout, "it is counted")
+        p.stop()
+        target = servers.Pinfold(self.dir / "target", [node.url for node in self.nodes]).start()
+        self.addCleanup(target.stop)
+        until(lambda: [q["up"] for q in target.peers()] == [True, True], "the nodes are up")
+        told = target.cli("migrate", "--from-store", str(p.dir)).stderr
+        self.assertEqual(re.findall(r"node (\w+): corrupt blocks found: (\d+)", told), [(self.nodes[1].id, "1")])
+
     def test_a_corrupt_root_is_found(self):
         node = self.nodes[1]
         p = self.serve()

@@ -506,6 +506,8 @@ static enum exit_code copy_after_pins(struct store_move *s)
 	if (!code)
 		code = copy_accounts(s, TABLE_API_KEYS, true);
 	if (!code)
+		code = store_move_report_corrupt_blocks(s);
+	if (!code)
 		store_move_report_left(s);
 	return code ? code
 		    : store_move_reach(s,

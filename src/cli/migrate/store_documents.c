@@ -8,6 +8,7 @@
 #include "service/billing/accounts.h"
 #include "service/fields.h"
 #include "service/node_checks.h"
+#include "service/scrub_state.h"
 
 static json_t *body_of(const struct document *doc)
 {
@@ -210,6 +211,45 @@ enum exit_code store_move_documents(struct store_move *s, enum move_step step)
 	code = row_batch_end(&p.replace, code);
 	code = row_batch_end(&p.require, code);
 	return row_batch_end(&p.held, code);
+}
+
+static uint64_t dismissed_corrupt_blocks(const struct node_findings *all, size_t n,
+					 uint32_t peer_no)
+{
+	for (size_t i = 0; i < n; i++)
+		if (all[i].peer == peer_no)
+			return all[i].dismissed.corrupt_blocks;
+	return 0;
+}
+
+enum exit_code store_move_report_corrupt_blocks(struct store_move *s)
+{
+	const struct documents docs = { .store = s->from->store, .clock = &s->from->clock };
+	struct arena *mem = s->m->in->mem;
+	struct node_findings *findings;
+	struct err err;
+	size_t n;
+
+	if (!node_findings_list(&docs, mem, &findings, &n, &err))
+		return offline_failed(&err);
+	for (const struct peer_row *peer = s->peers; peer < s->peers + s->n_peers; peer++) {
+		struct scrub_state scrub;
+
+		if (peer->wish == PEER_FORGOTTEN)
+			continue;
+		if (!scrub_state_load(&docs, peer->peer_no, &scrub, &err))
+			return offline_failed(&err);
+		if (scrub.corrupt_blocks == 0 ||
+		    scrub.corrupt_blocks == dismissed_corrupt_blocks(findings, n, peer->peer_no))
+			continue;
+		migration_warns(s->m, arena_printf(mem, "node %.*s", SLICE_FMT(peer->peer_id)),
+				arena_printf(mem,
+					     "corrupt blocks found: %" PRIu64
+					     "; check its disk and "
+					     "its memory, because this server counts from zero",
+					     scrub.corrupt_blocks));
+	}
+	return EXIT_DONE;
 }
 
 void store_move_report_left(struct store_move *s)

@@ -81,6 +81,9 @@ enum exit_code each_source_row(struct store_move *s, enum table table, source_ro
 /* Moves the documents of one step. */
 enum exit_code store_move_documents(struct store_move *s, enum move_step step);
 
+/* Repeats the source's open warnings about corrupt blocks.  The server's workers keep their own counts. */
+enum exit_code store_move_report_corrupt_blocks(struct store_move *s);
+
 /* Lists the documents that were left behind. */
 void store_move_report_left(struct store_move *s);
 
