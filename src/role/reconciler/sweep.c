@@ -15,7 +15,8 @@
 #include "store/upgrade_state.h"
 
 #define RECOUNT_DELAY_US (5 * US_PER_S)
-#define PART             100 /* CIDs of a step that are looked at together */
+#define KEEP_POSITION_US (5 * US_PER_S) /* a successor repeats at most so much of a sweep */
+#define PART             100            /* CIDs of a step that are looked at together */
 
 struct sweep {
 	struct reconciler_options options;
@@ -36,6 +37,7 @@ struct sweep {
 	uint64_t turn;                /* otherwise this selects the CIDs */
 	int64_t sweep_at;             /* mono; the next sweep */
 	int64_t pace_at;              /* mono; the next batch of the running one */
+	int64_t keep_at;              /* mono; the next write of its position to a cluster store */
 	struct sweep_work work;       /* of this step */
 	int64_t began_at;             /* mono; when this process began or resumed the sweep */
 	double began_share;           /* that was done by then */
@@ -421,6 +423,20 @@ static bool end_sweep(struct sweep *sw, bool *busy, struct err *err)
 	return true;
 }
 
+/* On a cluster store that is a conditional write, which is too slow for every page. */
+static bool keep_position(struct sweep *sw, struct err *err)
+{
+	const int64_t now_us = clock_mono_us(sw->options.replan.clock);
+
+	if (now_us < sw->keep_at)
+		return true;
+	if (!store_is_atomic(sw->options.replan.store))
+		sw->keep_at = now_us + KEEP_POSITION_US;
+	if (is_shared(sw))
+		return shared_orders_keep(&sw->shared, buf_slice(&sw->position), err);
+	return sweep_orders_keep(sw->orders, &sw->kind, buf_slice(&sw->position), sw->mem, err);
+}
+
 /* From `at` on; empty: there was nothing behind where it was. */
 static bool go_on(struct sweep *sw, struct slice at, struct err *err)
 {
@@ -430,9 +446,7 @@ static bool go_on(struct sweep *sw, struct slice at, struct err *err)
 	}
 	note_progress(sw, share_done(sw));
 	sweep_count_page(sw->count, true);
-	if (is_shared(sw))
-		return shared_orders_keep(&sw->shared, buf_slice(&sw->position), err);
-	return sweep_orders_keep(sw->orders, &sw->kind, buf_slice(&sw->position), sw->mem, err);
+	return keep_position(sw, err);
 }
 
 static bool is_behind(const struct buf *position, const struct buf *stop)
@@ -556,7 +570,7 @@ static bool start_sweep(struct sweep *sw, struct err *err)
 	if (!ordered && sw->sweep_again && totals.is_current)
 		buf_add_slice(&sw->stop, buf_slice(&sw->again_to));
 	sw->sweep_again = false;
-	sw->recount_at = 0;
+	sw->recount_at = sw->keep_at = 0;
 	sweep_count_begin(sw->count, sw->stop.len == 0);
 	sw->sees_all = store_upgrade_finished(sw->options.replan.store);
 	rewind_position(sw);

@@ -260,6 +260,33 @@ static void an_order_is_given_with_all_its_rows_or_not_at_all(void **state UNUSE
 	assert_int_equal(lost, 2); /* it has two rows */
 }
 
+static struct slice stored_position(struct roles *r)
+{
+	const struct job_cursor key = { .job = SLICE_LIT("sweep") };
+	const void *row;
+	struct err err;
+
+	assert_true(store_row(r->store, TABLE_JOB_CURSOR, &key, r->mem, &row, &err));
+	assert_non_null(row);
+	return ((const struct job_cursor *)row)->position;
+}
+
+static void a_cluster_stores_the_position_of_a_sweep_only_every_few_seconds(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = lopsided(60, 5);
+	struct slice first;
+
+	order(r, false, false);
+	roles_restart_reconciler(r);
+	sweep_to(r, 4);
+	first = stored_position(r);
+	sweep_to(r, 20);
+	assert_true(slice_eq(stored_position(r), first));
+	r->now += 5 * US_PER_S;
+	sweep_to(r, 30);
+	assert_false(slice_eq(stored_position(r), first));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -272,6 +299,7 @@ int main(void)
 		cmocka_unit_test(an_order_that_never_became_durable_is_not_carried_out),
 		cmocka_unit_test(what_was_taken_back_of_an_order_is_durable),
 		cmocka_unit_test(an_order_is_given_with_all_its_rows_or_not_at_all),
+		cmocka_unit_test(a_cluster_stores_the_position_of_a_sweep_only_every_few_seconds),
 	};
 	return cmocka_run_group_tests_name("role/reconciler_orders", tests, NULL, NULL);
 }
