@@ -21,18 +21,27 @@ static struct sweep_work settled_step(unsigned index_share)
 				    .orphans = sweep_orphans(SWEEP_CIDS, index_share) };
 }
 
+static double work_seconds(double cids)
+{
+	return cids * SWEEP_CID_US / US_PER_S;
+}
+
 uint64_t sweep_budget_for(double cids, unsigned index_share, double seconds)
 {
 	const struct sweep_work step = settled_step(index_share);
+	const double pauses = seconds - work_seconds(cids);
 
-	return (uint64_t)(cids / SWEEP_CIDS * (double)sweep_requests(&step) / seconds) + 1;
+	if (pauses < 1)
+		return 0;
+	return (uint64_t)(cids / SWEEP_CIDS * (double)sweep_requests(&step) / pauses) + 1;
 }
 
 double sweep_seconds(double cids, unsigned index_share, struct sweep_pace pace)
 {
 	const struct sweep_work step = settled_step(index_share);
 
-	return cids / SWEEP_CIDS * (double)sweep_pause_us(&step, pace) / US_PER_S;
+	return work_seconds(cids) +
+	       cids / SWEEP_CIDS * (double)sweep_pause_us(&step, pace) / US_PER_S;
 }
 
 int64_t inventory_pause_us(int64_t interval_us, uint64_t pins)

@@ -5,6 +5,8 @@
 #include <stdint.h>
 
 #define SWEEP_CIDS 256 /* of one step */
+/* The time to read and judge a settled CID, as bench/import measures it on ScyllaDB. */
+#define SWEEP_CID_US 80
 
 struct sweep_work {       /* of one step */
 	size_t pages;     /* of CIDs, of idempotency keys or of an owner's pins */
@@ -30,10 +32,11 @@ static inline size_t sweep_orphans(size_t cids, unsigned index_share)
 	return cids / (index_share > 1 ? 16 : 4) + 1;
 }
 
-/* The seconds that one server pauses in a sweep of so many settled CIDs. */
+/* The seconds that one server works and pauses in a sweep of so many settled CIDs. */
 double sweep_seconds(double cids, unsigned index_share, struct sweep_pace pace);
 
-/* The budget with which such a sweep pauses for at most `seconds`, if it has no other pause. */
+/* The budget with which such a sweep takes at most `seconds`, if it has no other pause; 0 if the work alone
+ * takes longer. */
 uint64_t sweep_budget_for(double cids, unsigned index_share, double seconds);
 
 #define INVENTORY_PINS 4000000 /* Kubo takes about 150 s to list so many */

@@ -423,13 +423,14 @@ class Pins(Case):
         self.assertGreater(much["nodes"], 1000)
         self.assertIn("remedy", next(t for t in much["tables"] if t["table"] == "pins_by_peer"))
         sweeps = [model("--pins", "1e12", "--servers", n)["sweep_seconds"] for n in ("1", "50")]
-        self.assertEqual(sweeps, [78125000, 1562500])
+        self.assertEqual(sweeps, [158125000, 3162500])
         shown = self.run_it("model", "--pins", "1e12").stdout
         self.assertIn("137 M  more to import 11.6 M pins per second\n", shown)
-        self.assertIn("A sweep by 3 servers takes at least 301 days", shown)
-        self.assertIn("For a week, set planner.sweep_pause to 0s and planner.sweep_budget to 133481.", shown)
+        self.assertIn("A sweep by 3 servers takes about 610 days", shown)
+        weekly = "For a week, set planner.sweep_pause to 0s and planner.sweep_budget to 22593."
+        self.assertIn(weekly, self.run_it("model", "--pins", "2e10").stdout)
         self.assertNotIn("week", self.run_it("model").stdout)
-        self.assertIn("No setting brings it to a week", self.run_it("model", "--pins", "1e15").stdout)
+        self.assertIn("No setting brings it to a week", shown)
         self.assertRegex(shown, r"\npins_by_peer .* large\n")
         self.assertIn("\npins_by_peer supports only ", shown)
         for option, value in (("--pins", "0"), ("--pins", "0x10"), ("--expiring", "101"), ("--disk", "big"), ("--kept", "1h")):

@@ -93,9 +93,8 @@ static const char *mark_of(const struct capacity_table *t)
 #define BUDGET_MAX 10000000 /* of planner.sweep_budget */
 
 struct sweep_estimate {
-	double seconds; /* with the default options */
-	uint64_t
-		week_budget; /* the planner.sweep_budget for a week; 0: the option cannot be so high */
+	double seconds;       /* with the default options */
+	uint64_t week_budget; /* the planner.sweep_budget for a week; 0: none is enough */
 };
 
 static struct sweep_estimate sweep_estimate_of(const struct capacity_load *load, struct arena *mem)
@@ -242,7 +241,7 @@ static void print_sweep(const struct capacity_load *load, struct arena *mem)
 {
 	const struct sweep_estimate sweep = sweep_estimate_of(load, mem);
 
-	printf("\nA sweep by %.0f server%s takes at least %s with the default options.\n",
+	printf("\nA sweep by %.0f server%s takes about %s with the default options.\n",
 	       load->servers, load->servers > 1 ? "s" : "", span_text(sweep.seconds, mem));
 	if (sweep.seconds <= WEEK_S)
 		return;
@@ -253,8 +252,6 @@ static void print_sweep(const struct capacity_load *load, struct arena *mem)
 	printf("For a week, set planner.sweep_pause to 0s and planner.sweep_budget to %" PRIu64
 	       ".\n",
 	       sweep.week_budget);
-	printf("Each server must then check %s CIDs per second; add servers if it is slower.\n",
-	       count_text(load->pins / load->servers / WEEK_S, mem));
 }
 
 static void print_rates(const struct capacity_load *load, struct arena *mem)
