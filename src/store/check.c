@@ -383,15 +383,15 @@ struct repairs { /* of several CIDs, which are written together */
 	int64_t now_us;
 };
 
-/* Rule R10: a repair that changes totals has a wake row while it lasts.  It is not the one of a change
- * that was made at the same moment. */
+/* Rule R10: a repair that changes totals or is contested has a wake row while it lasts.  It is not the one
+ * of a change that was made at the same moment. */
 static void cover_repairs(const struct repairs *r, enum write_kind kind, struct write_list *out)
 {
 	const struct wake cover = { .due_at = r->now_us + 2 * WAKE_MARGIN_US + 1,
 				    .cause = WAKE_PEER };
 
 	for (size_t i = 0; i < r->n; i++)
-		if (r->mended[i].totals)
+		if (r->mended[i].totals || r->mended[i].contested)
 			wake_writes(r->views[i].view->cid, &cover, 1, kind, out);
 }
 

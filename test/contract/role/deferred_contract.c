@@ -242,7 +242,7 @@ static void a_new_request_may_meet_a_floor_that_is_ahead(void **state UNUSED)
 
 /* A sweep or `store check --repair` writes the deferred rows, and the memo does not know them.  Two
  * reports in one change raise the floor, which hides the floor of the repair. */
-static void rows_that_a_repair_wrote_meanwhile_are_deleted(void **state UNUSED)
+static bool repair_beside_a_memo(unsigned failing_call)
 {
 	CLEANUP(roles_free) struct roles *r = start((struct roles_options){ .nodes = 2 });
 	const struct pin_ask two = { .given = ASK_REPLICAS, .rf_min = 2, .rf_max = 2 };
@@ -250,14 +250,28 @@ static void rows_that_a_repair_wrote_meanwhile_are_deleted(void **state UNUSED)
 	const struct slice cid = roles_cid(r, 0);
 	struct err err;
 	size_t wrong;
+	bool done;
 
 	plan(r);
 	assert_int_equal(open_copies(r, 1) + open_copies(r, 2), 0);
-	assert_true(store_repair(r->store, &cid, 1, false, &wrong, &err));
-	assert_int_equal(open_copies(r, 1) + open_copies(r, 2), 2);
+	r->failing.fail_at = r->failing.calls + failing_call;
+	done = store_repair(r->store, &cid, 1, false, &wrong, &err);
+	r->failing.fail_at = 0;
+	if (done)
+		assert_int_equal(open_copies(r, 1) + open_copies(r, 2), 2);
 	roles_run(r, 3 * US_PER_MIN);
 	assert_int_equal(status(r, id), STATUS_PINNED);
 	assert_int_equal(open_copies(r, 1) + open_copies(r, 2), 0);
+	return done;
+}
+
+static void rows_that_a_repair_wrote_meanwhile_are_deleted(void **state UNUSED)
+{
+	unsigned failing_call = 1;
+
+	while (!repair_beside_a_memo(failing_call))
+		failing_call++;
+	assert_true(failing_call > 1);
 }
 
 int main(void)
