@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/dir.h"
+#include "config/scylla_hosts.h"
 #include "server/runtime/server_file.h"
 #include "store/rocksdb/store_rocksdb.h"
 
@@ -132,6 +133,8 @@ static void name_store(const struct invocation *in, const struct config *config)
 		fprintf(stderr, "Store: keyspace %s\n", config->store.scylla.keyspace);
 	else
 		fprintf(stderr, "Store: %s\n", dir_absolute(store_path(config, in->mem), in->mem));
+	if (scylla_hosts_are_unused(config))
+		fputs("warning: " SCYLLA_HOSTS_UNUSED "\n", stderr);
 	if (offline_is_ambiguous(in))
 		fputs("warning: This is the default store of this machine, not that of "
 		      "PINFOLD_SERVER. "

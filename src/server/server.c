@@ -14,6 +14,7 @@
 #include "base/metrics.h"
 #include "bus/local/bus_local.h"
 #include "config/config_nats.h"
+#include "config/scylla_hosts.h"
 #include "nodes/local.h"
 #include "nodes/pool.h"
 #include "remote/hub/remote_nodes.h"
@@ -76,6 +77,8 @@ static bool open_store(struct server *s, struct err *err)
 
 	if (s->config->store.kind == STORE_SCYLLA)
 		return open_cluster(s, err);
+	if (scylla_hosts_are_unused(s->config))
+		log_warn(SCYLLA_HOSTS_UNUSED);
 	if (!open_backend(s, &backend, err))
 		return false;
 	if (s->config->store.kind == STORE_ROCKSDB)

@@ -57,6 +57,16 @@ class Tasks(servers.Story):
         for words in commands:
             self.assertRegex(full, rf"(?m)^  {words}\b")
 
+    def test_database_hosts_without_their_store_get_a_warning(self) -> None:
+        warning = "store.scylla.hosts is not used"
+        other = Pinfold(self.dir / "hosts", [servers.FakeKubo().url], scylla_hosts="127.0.0.1").start()
+        other.stop()
+        self.assertIn(warning, other.log.read_text())
+        self.assertNotIn(warning, self.p.log.read_text())
+        check = ("store", "check", "--data", str(other.dir))
+        self.assertIn(warning, other.cli(*check, "--scylla-hosts", "127.0.0.1").stderr)
+        self.assertNotIn(warning, other.cli(*check).stderr)
+
     def test_server_help_starts_with_the_common_options(self) -> None:
         for command in ("up", "cluster"):
             short, text = self.p.cli(command, "--help").stdout, self.p.cli("help", command).stdout
