@@ -1043,8 +1043,8 @@ const struct command commands[] = {
 		       { "skip-months", NULL, "Do not invoice the months that have ended since the backup." } } },
 	{ "rebalance", "", "Move copies to even out the nodes.", NULL, cmd_rebalance, TO_SERVER,
 	  .options = { { "dry-run", NULL, "Only count the copies that would move." },
-		       { "force", NULL, "Ignore the safety limit on how many copies may be "
-		                        "unpinned at once." } } },
+		       { "force", NULL, "Ignore the safety limit on unpins while the moves are planned. "
+		                        "Moves that finish later count against it." } } },
 	{ "buckets", "", "Show how evenly CIDs and pin activity are spread over groups of CIDs.",
 	  "A group, or mh_prefix, is the first two hex digits of a keyed hash of the CID. The "
 	  "busiest comes first. CID counts are from the last periodic check of all CIDs. Events "

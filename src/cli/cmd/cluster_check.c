@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "base/alloc.h"
+#include "base/counted.h"
 #include "cql/request.h"
 #include "cql/token.h"
 #include "cql/trace.h"
@@ -186,7 +187,7 @@ static enum check_result check_nodes(struct checking *c, struct err *err)
 	if (now.nodes_down > 0)
 		err_set(err, ERR_UNAVAILABLE, "%" PRIu64 " of %" PRIu64 " nodes are unreachable",
 			now.nodes_down, now.nodes_up + now.nodes_down);
-	c->told = arena_printf(c->mem, "connected to %" PRIu64 " nodes: %s", now.nodes_up,
+	c->told = arena_printf(c->mem, "connected to %s: %s", counted(now.nodes_up, "node").text,
 			       cql_is_scylla(c->db) ? "ScyllaDB" : "Apache Cassandra");
 	return now.nodes_down > 0 ? CHECK_FAILED : CHECK_OK;
 }

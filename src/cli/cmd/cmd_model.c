@@ -246,7 +246,9 @@ static void print_sweep(const struct capacity_load *load, struct arena *mem)
 	if (sweep.seconds <= WEEK_S)
 		return;
 	if (sweep.week_budget == 0) {
-		printf("No setting brings it to a week with this number of servers.\n");
+		printf("No setting brings it to a week, in which a server checks at most %s "
+		       "CIDs.\n",
+		       count_text((double)WEEK_S * US_PER_S / SWEEP_CID_US, mem));
 		return;
 	}
 	printf("For a week, set planner.sweep_pause to 0s and planner.sweep_budget to %" PRIu64
