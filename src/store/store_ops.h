@@ -27,7 +27,7 @@ struct store_write {
 		version; /* R4: where others write too a lower one loses; 0: now.  Where lock() holds
 			     all of them off the last write stays: compare under the lock */
 	const void *row;
-	/* No write ever gives this row other values, so a back end need not overwrite a column with zero. */
+	/* No earlier value of this row has to be erased, so a back end need not write a zero column. */
 	bool is_immutable;
 };
 
