@@ -138,6 +138,13 @@ class ConsoleStory(BrowserStory):
         self.follow(section)
         expect(self.page.get_by_role("heading", level=1)).to_have_text(section)
 
+    def sign_out(self):
+        """A panel's refresh may reach the server just after the session has ended."""
+        earlier = len(self.errors)
+        self.click("Sign out")
+        self.see("Sign in to Pinfold")
+        self.errors[earlier:] = [text for text in self.errors[earlier:] if "status of 401" not in text]
+
     def sign_in(self, key):
         self.page.goto(self.p.url)
         self.page.get_by_label("API key").fill(key)

@@ -296,7 +296,7 @@ class SignIn(ConsoleStory):
         self.assertNotIn("token", self.page.url)
         readable = self.page.evaluate("JSON.stringify([document.cookie, localStorage, sessionStorage])")
         self.assertNotIn("pinfold_", readable)
-        self.click("Sign out")
+        self.sign_out()
         self.see("Sign in with corp")
         self.check("sign-in")
         self.page.goto(link)
@@ -355,8 +355,7 @@ class SignIn(ConsoleStory):
                 expect(self.page.get_by_role("link", name=name, exact=True)).to_have_attribute("aria-current", "page")
                 expect(self.page.locator(".loading")).to_have_count(0)
                 self.assertEqual((self.page.get_by_role("alert").all_inner_texts(), self.errors), ([], []), role)
-            self.click("Sign out")
-            self.see("Sign in to Pinfold")
+            self.sign_out()
 
     def test_a_wrong_key_is_refused(self):
         self.sign_in("pinfold_wrong")
@@ -375,7 +374,7 @@ class SignIn(ConsoleStory):
         self.see("Copy the key now")
         self.expect_refusal(401)
         self.click("Close")
-        self.click("Sign out")
+        self.sign_out()
         self.sign_in(key)
         self.page.get_by_label("Authentication code").fill(totp(secret, 1))
         self.click("Verify")
