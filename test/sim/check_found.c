@@ -89,19 +89,35 @@ bool sim_is_only_kept(const struct truth *t)
 	return kept;
 }
 
+/* Whether an old order has left a pin behind a removal.  Two workers of one node report these in either order. */
+static bool shows_late_pin(struct sim_removal *removal, const struct copy *copy, bool is_pinned)
+{
+	if (copy->desired) {
+		if (copy->state != COPY_PINNED || copy->state_gen >= removal->begun_gen)
+			return false;
+		removal->is_raced = true;
+		return copy->state_gen < removal->done_gen;
+	}
+	if (copy->state_gen == copy->gen && copy->gen > removal->begun_gen) {
+		removal->begun_gen = copy->gen;
+		removal->is_raced = false;
+	}
+	if (!copy_settled(copy) || copy->gen <= removal->done_gen)
+		return false;
+	removal->done_gen = copy->gen;
+	return removal->is_raced && is_pinned;
+}
+
 void sim_note_report(struct sim *sim, const struct bus_msg *report)
 {
-	const struct copy *copy = &report->copy;
-	const unsigned c = sim_cid_of(sim, report->cid);
-	uint64_t *removed;
+	const unsigned c = sim_cid_of(sim, report->cid), node = sim_node_of_peer(report->sender_id);
+	bool is_pinned;
 
 	if (c == SIM_CIDS || report->peer_no < 1 || report->peer_no > SIM_NODES)
 		return;
 	sim_check_limit_report(sim, report);
-	removed = &sim->removed_gen[c][report->peer_no - 1];
-	if (!copy->desired && copy_settled(copy) && copy->gen > *removed)
-		*removed = copy->gen;
-	if (copy->state == COPY_PINNED && copy->desired && copy->state_gen < *removed)
+	is_pinned = node < SIM_NODES && fake_kubo_pin(sim->kubos, node, sim->texts[c]);
+	if (shows_late_pin(&sim->removals[c][report->peer_no - 1], &report->copy, is_pinned))
 		sim->pinned_late[c] = true;
 }
 

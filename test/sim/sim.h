@@ -200,6 +200,12 @@ struct sim_changes {
 struct sim_bus;
 struct sim_scenario;
 
+/* What workers have reported of the last removal of a copy. */
+struct sim_removal {
+	uint64_t begun_gen, done_gen;
+	bool is_raced; /* an older order was reported as pinned after it began */
+};
+
 struct sim {
 	uint64_t seed;
 	bool trace;
@@ -246,7 +252,7 @@ struct sim {
 	int64_t probed_before_loss[SIM_CIDS][SIM_NODES];
 	int64_t read_whole_at[SIM_CIDS][SIM_NODES]; /* mono; 0: never */
 	uint64_t repair_op[SIM_CIDS][SIM_NODES];    /* the running export that fetches; 0: none */
-	uint64_t removed_gen[SIM_CIDS][SIM_NODES];  /* of the last removal that a worker reported */
+	struct sim_removal removals[SIM_CIDS][SIM_NODES];
 	bool pinned_late[SIM_CIDS]; /* after such a removal, for an earlier generation */
 	char violation[400];        /* the first promise that was broken; empty = none */
 	uint64_t steps, hash;       /* of the schedule, to compare runs */
