@@ -322,7 +322,7 @@ bool node_measure(struct node *node, struct err *err)
 {
 	if (node->repo_op)
 		return true;
-	node->limits.asked = node->limits.walked;
+	limits_measuring(node);
 	node->repo_asked_at = node_wall_us(node);
 	return ask(node, KUBO_REPO_STAT, &node->repo_op, err);
 }

@@ -6,6 +6,7 @@
 
 #define REPORT_US       (600 * US_PER_MS) /* Kubo reports the progress of a fetch within this time */
 #define BLOCK_BYTES_MAX (UINT64_C(2) << 20)
+#define MEASURE_US      US_PER_S   /* between measurements of a node that is half full and grows */
 #define ALLOWANCE_US    US_PER_MIN /* a running fetch asks again after this time */
 #define RESUMES_MAX     256        /* in one check of the limited tasks */
 #define ASKS_MAX        32         /* for allowances, in one check */
@@ -26,10 +27,27 @@ static struct room_fetch room_fetch_of(const struct task *t)
 				    .was_held = copy_was_held(&t->copy) };
 }
 
+static uint64_t most_used(const struct node *node)
+{
+	return node->used_bytes + (node->limits.walked - node->limits.measured);
+}
+
+/* Walks also count blocks that the node had, so only a measurement shows that it is full.  If that is late or
+ * fails, the walks must stop the fetches at the margin, because nothing else would. */
+static uint64_t assumed_used(const struct node *node)
+{
+	const struct node_room at_most = { .capacity = node->capacity_bytes,
+					   .used = most_used(node) };
+	const int64_t since = node->limits.unanswered_since;
+	const bool is_late = since != 0 && node_mono_us(node) - since >= REPORT_US;
+
+	return is_late && room_is_overdrawn(at_most) ? at_most.used : node->used_bytes;
+}
+
 static struct node_room room_of(const struct node *node)
 {
 	struct node_room room = { .capacity = node->capacity_bytes,
-				  .used = node->used_bytes,
+				  .used = assumed_used(node),
 				  .full_at = node->limits.full_at };
 
 	FOR_EACH_RUNNING (t, node) {
@@ -40,11 +58,6 @@ static struct node_room room_of(const struct node *node)
 		}
 	}
 	return room;
-}
-
-static uint64_t most_used(const struct node *node)
-{
-	return node->used_bytes + (node->limits.walked - node->limits.measured);
 }
 
 static bool may_have_filled(const struct node *node)
@@ -60,8 +73,12 @@ static bool needs_measuring(const struct node *node)
 
 	if (node->measured_at == 0)
 		return true;
-	return node->capacity_bytes > 0 && unmeasured > 0 &&
-	       most_used(node) + unmeasured >= node->capacity_bytes;
+	if (node->capacity_bytes == 0 || unmeasured == 0)
+		return false;
+	if (most_used(node) + unmeasured >= node->capacity_bytes)
+		return true;
+	return most_used(node) > node->capacity_bytes / 2 &&
+	       node_mono_us(node) - node->used_at >= MEASURE_US;
 }
 
 int64_t limits_next_start(const struct node *node)
@@ -99,11 +116,19 @@ void limits_advance(struct node *node, const struct task *t, struct kubo_progres
 	node->limits.has_news = true;
 }
 
+void limits_measuring(struct node *node)
+{
+	node->limits.asked = node->limits.walked;
+	if (node->limits.unanswered_since == 0)
+		node->limits.unanswered_since = node_mono_us(node);
+}
+
 void limits_measured(struct node *node)
 {
 	struct node_limits *limits = &node->limits;
 
 	limits->measured = limits->asked;
+	limits->unanswered_since = 0;
 	if (node->used_bytes <= node->capacity_bytes)
 		limits->over_since = 0;
 	else if (limits->over_since == 0)
@@ -209,17 +234,25 @@ enum fetch_limit limits_admit(struct node *node, const struct task *t)
 	return room_admits(room_of(node), &fetch) ? FETCH_LIMIT_NONE : FETCH_LIMIT_ROOM;
 }
 
+static bool room_stops_delivery(struct node_room room, const struct task *t,
+				const struct delivery_news *news)
+{
+	struct room_fetch fetch = room_fetch_of(t);
+
+	fetch.walked = news->dag_bytes + news->next_bytes;
+	return room_stops(room, &fetch);
+}
+
 /* A fetch that runs was admitted already, and its reservation must not count against its own delivery. */
 static enum fetch_limit room_limit_of_delivery(const struct node *node, const struct task *t,
 					       const struct delivery_news *news)
 {
-	struct room_fetch fetch = room_fetch_of(t);
+	const struct room_fetch fetch = room_fetch_of(t);
 
 	if (news->next_bytes == 0)
 		return is_online_fetch(t) || room_admits(room_of(node), &fetch) ? FETCH_LIMIT_NONE
 										: FETCH_LIMIT_ROOM;
-	fetch.walked = news->dag_bytes + news->next_bytes;
-	return room_stops(room_of(node), &fetch) ? FETCH_LIMIT_ROOM : FETCH_LIMIT_NONE;
+	return room_stops_delivery(room_of(node), t, news) ? FETCH_LIMIT_ROOM : FETCH_LIMIT_NONE;
 }
 
 enum fetch_limit limits_grant(struct node *node, const struct task *t,
@@ -242,7 +275,7 @@ enum fetch_limit limits_grant(struct node *node, const struct task *t,
 		return FETCH_LIMIT_QUOTA;
 	if (!is_repair && room_limit_of_delivery(node, t, news))
 		return FETCH_LIMIT_ROOM;
-	if (!is_repair && node->repo_op && room_is_overdrawn(room))
+	if (!is_repair && node->repo_op && room_stops_delivery(room, t, news))
 		return FETCH_LIMIT_NONE; /* it asks again after the measurement */
 	*granted = bytes < allowance.bytes - news->dag_bytes ? bytes
 							     : allowance.bytes - news->dag_bytes;

@@ -17,9 +17,10 @@ struct delivery_news;
 struct node;
 
 struct node_limits {
-	uint64_t walked;    /* by all fetches so far; the node has grown by no more */
-	uint64_t asked;     /* that sum when the last measurement began */
-	uint64_t measured;  /* and when the last one began that has succeeded */
+	uint64_t walked;          /* by all fetches so far; the node has grown by no more */
+	uint64_t asked;           /* that sum when the last measurement began */
+	uint64_t measured;        /* and when the last one began that has succeeded */
+	int64_t unanswered_since; /* mono; when the first measurement after that began; 0: none has */
 	int64_t over_since; /* mono; when it was first measured above its StorageMax; 0: it is not */
 	bool has_news;      /* a fetch has advanced, or the node was measured */
 	uint64_t full_at;   /* as in struct node_room */
@@ -51,7 +52,8 @@ void limits_advance(struct node *node, const struct task *task, struct kubo_prog
 /* Counts what the task has brought against its owner, if its quota has stopped it. */
 void limits_count_overrun(struct node *node, const struct task *task);
 
-/* The node's used bytes were measured. */
+/* A measurement of the node's used bytes begins, or has succeeded. */
+void limits_measuring(struct node *node);
 void limits_measured(struct node *node);
 
 /* Measures the node, and stops and resumes fetches; lowers *due_us to when it must be called again. */

@@ -132,7 +132,7 @@ static void a_delivery_stops_near_the_room_while_a_measurement_hangs(void **stat
 	fake_kubo_knobs(r->fake, 0)->broken = kubo_kind_name(KUBO_REPO_STAT);
 	fake_kubo_knobs(r->fake, 0)->broken_hangs = true;
 	deliver(r, 1);
-	assert_in_range(stored_bytes(r, 1), 39 * MB, 45 * MB);
+	assert_in_range(stored_bytes(r, 1), 39 * MB, 42 * MB);
 }
 
 static void no_quota_limits_the_return_of_lost_content(void **state UNUSED)

@@ -139,6 +139,45 @@ static void a_list_of_pins_stays_within_the_room_and_goes_on_with_more(void **st
 	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 30);
 }
 
+static void stop_without_measurements(bool hangs)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
+	struct fake_kubo_knobs *knobs = fake_kubo_knobs(r->fake, 0);
+
+	knobs->broken = kubo_kind_name(KUBO_REPO_STAT);
+	knobs->broken_hangs = hangs;
+	pin_large(r, 1, 120);
+	roles_run(r, 10 * US_PER_MIN);
+	assert_in_range(stored_bytes(r, 1), 40 * MB, 46 * MB);
+	assert_int_equal(partial_of(r, 1).limit, FETCH_LIMIT_ROOM);
+	knobs->broken = NULL;
+	knobs->storage_max = 400 * MB;
+	roles_run(r, 3 * US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 1);
+}
+
+static void a_fetch_stops_near_the_room_while_measurements_hang_or_fail(void **state UNUSED)
+{
+	stop_without_measurements(true);
+	stop_without_measurements(false);
+}
+
+static void a_fetch_soon_sees_that_an_upload_has_filled_the_node(void **state UNUSED)
+{
+	for (uint64_t mb = 52; mb < 72; mb += 4) { /* at each second between two heartbeats */
+		CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+		uint64_t before;
+
+		pin_large(r, 1, 200);
+		while ((before = stored_bytes(r, 1)) < mb * MB)
+			roles_run(r, 100 * US_PER_MS);
+		provide(r, 2, 60);
+		fake_kubo_fetch(r->fake, 0, roles_text(r, 2), FAKE_KUBO_LOCAL);
+		roles_run(r, 10 * US_PER_S);
+		assert_in_range(stored_bytes(r, 1) - before, 0, 4 * REPORT_MB * MB);
+	}
+}
+
 static void local_blocks_are_pinned_on_a_node_without_room(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
@@ -211,6 +250,8 @@ int main(void)
 		cmocka_unit_test(a_repair_and_a_drain_ignore_the_quota),
 		cmocka_unit_test(content_that_fills_a_node_is_tried_only_where_it_may_fit),
 		cmocka_unit_test(a_list_of_pins_stays_within_the_room_and_goes_on_with_more),
+		cmocka_unit_test(a_fetch_stops_near_the_room_while_measurements_hang_or_fail),
+		cmocka_unit_test(a_fetch_soon_sees_that_an_upload_has_filled_the_node),
 		cmocka_unit_test(local_blocks_are_pinned_on_a_node_without_room),
 		cmocka_unit_test(a_disk_that_fills_before_the_first_report_stops_the_fetch_too),
 		cmocka_unit_test(a_small_pin_takes_two_probes_and_one_fetch),
