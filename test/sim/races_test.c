@@ -261,7 +261,8 @@ static void a_late_or_repeated_hint_leaves_no_copy(void **state UNUSED)
 			pair_create(&p->first);
 			assert_true(bus_take(p->first.bus, BUS_PIN_REQUEST, 0, 1, keep_message,
 					     &hint, &n, &err));
-			hint.cid = p->ask.cid;
+			hint.cid = p->ask.cid; /* the bus has freed the message's own bytes */
+			hint.owner = PAIR_OWNER;
 			p->now_us += US_PER_MS;
 			pair_delete(&p->other);
 			p->now_us += late;

@@ -94,7 +94,9 @@ static bool together(struct store_backend *b, const struct store_write *writes, 
 	size_t n_others = 0, n = 0;
 	bool ok;
 
-	for (const struct store_write *w = writes; w < writes + n_writes; w++) {
+	for (size_t i = 0; i < n_writes; i++) {
+		const struct store_write *w = &writes[i];
+
 		if (m->process->sim->frozen || !write_merger_applies(w->table)) {
 			others[n_others++] = *w;
 			continue;
