@@ -197,7 +197,7 @@ MUTATIONS = {
     "grant-quota": ("R20: a delivery goes on past the quota", "src/role/worker/limits.c",
                     "news->dag_bytes + bytes > ALLOWANCE_MARGIN_MIN &&", "false &&"),
     "grant-room": ("R20: a delivery goes on past its node's room", "src/role/worker/limits.c",
-                   "return room_stops(room_of(node), &fetch) ?", "return false ?"),
+                   "return room_stops(room, &fetch);", "return false;"),
     "grant-start": ("R20: a delivery starts on a node without room", "src/role/worker/limits.c",
                     "return is_online_fetch(t) || room_admits(", "return true || room_admits("),
     "grant-overrun": ("R15: each of an owner's deliveries gets the whole margin of its quota", "src/role/worker/limits.c",
