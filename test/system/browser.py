@@ -139,11 +139,9 @@ class ConsoleStory(BrowserStory):
         expect(self.page.get_by_role("heading", level=1)).to_have_text(section)
 
     def sign_out(self):
-        """A panel's refresh may reach the server just after the session has ended."""
-        earlier = len(self.errors)
+        """Waits for the reply, because a page that is loaded before it tries to resume the ended session."""
         self.click("Sign out")
         self.see("Sign in to Pinfold")
-        self.errors[earlier:] = [text for text in self.errors[earlier:] if "status of 401" not in text]
 
     def sign_in(self, key):
         self.page.goto(self.p.url)
