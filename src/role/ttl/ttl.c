@@ -26,7 +26,7 @@ struct ttl {
 	int64_t dropped_to; /* hours before this are gone */
 	uint64_t shards;    /* owned at the last step */
 	int64_t saved_to;   /* wall; the cursor that was stored last */
-	int64_t trusted_at; /* wall; the last trusted time, as of the last step */
+	struct holds trust; /* the last trusted time and its tolerance, as of the last step */
 	_Atomic int64_t polls_until; /* mono */
 	bool was_empty; /* at the last step, a cluster's queue had nothing within a scan */
 	/* what is being read, a page in each step */
@@ -266,6 +266,16 @@ static int64_t rest_until(const struct ttl *t, int64_t mono, int64_t next_expiry
 	return due;
 }
 
+/* Whether the cached view of the nodes may be from before the clock was confirmed.  It is not dropped
+ * for each new trusted time, because running passes would keep their wake rows, and their owners
+ * would be recounted. */
+static bool view_may_doubt_clock(const struct ttl *t, const struct holds *holds, int64_t now_us)
+{
+	if (t->trust.expiry_seen_at == 0)
+		return holds->expiry_seen_at != 0;
+	return holds_doubt_clock(&t->trust, now_us);
+}
+
 bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 {
 	struct clock *clock = t->options.replan.clock;
@@ -282,9 +292,10 @@ bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 		*due_us = mono + HELD_POLL_US;
 		return true;
 	}
-	if (holds.expiry_seen_at != t->trusted_at) /* the replanner must not still doubt the time */
+	if (view_may_doubt_clock(t, &holds, now))
 		replanner_forget_peers(t->replanner);
-	t->trusted_at = holds.expiry_seen_at;
+	t->trust = (struct holds){ .expiry_seen_at = holds.expiry_seen_at,
+				   .max_gap_us = holds.max_gap_us };
 	if (!skip_if_empty(t, now, mono, &skipped, err))
 		return false;
 	if (skipped) {

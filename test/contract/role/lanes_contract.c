@@ -1,5 +1,6 @@
 /* What the lanes of a role share, and what they learn before a walk and before a wake row goes. */
 #include "contract/role/reconciler_roles.h"
+#include "service/recovery.h"
 
 #define LANES 4
 #define MIB   (UINT64_C(1) << 20)
@@ -210,6 +211,38 @@ static void change_a_node(void *roles, enum table table)
 	reconcile(r);
 }
 
+/* Does the timekeeper's work, which stores the time every ten minutes.  Returns the trusted time. */
+static int64_t keep_time(struct roles *r)
+{
+	const struct documents docs = { .store = r->store, .clock = &r->clock };
+	struct holds holds = { 0 };
+	struct err err;
+
+	assert_true(recovery_step(&docs, US_PER_DAY, r->mem, &holds, &err));
+	return holds.expiry_seen_at;
+}
+
+static void run_ttl(struct roles *r)
+{
+	struct err err;
+	int64_t due;
+
+	do
+		assert_true(ttl_step(r->ttl, &due, &err));
+	while (due <= r->now);
+}
+
+static void advance_the_trusted_time(void *roles, enum table table)
+{
+	struct roles *r = roles;
+
+	if (table != TABLE_PLACEMENTS_BY_CID)
+		return;
+	r->failing.before_read = NULL;
+	assert_int_equal(keep_time(r), r->now);
+	run_ttl(r);
+}
+
 static size_t wake_rows_after_a_report(void (*meanwhile)(void *roles, enum table table))
 {
 	CLEANUP(roles_free)
@@ -217,7 +250,8 @@ static size_t wake_rows_after_a_report(void (*meanwhile)(void *roles, enum table
 	struct err err;
 	int64_t due;
 
-	roles_run(r, US_PER_MIN);
+	keep_time(r);
+	roles_run(r, 10 * US_PER_MIN);
 	roles_pin(r, "ada", 0, NULL);
 	plan_all(r);
 	for (int step = 0; step < 20; step++, r->now += 10 * US_PER_MS)
@@ -236,6 +270,32 @@ static void a_wake_row_stays_if_the_nodes_changed_during_its_pass(void **state U
 	assert_int_equal(wake_rows_after_a_report(change_a_node), 1);
 }
 
+/* A row that stayed would have all pins of its owner counted again. */
+static void a_wake_row_goes_if_only_the_trusted_time_advanced(void **state UNUSED)
+{
+	assert_int_equal(wake_rows_after_a_report(advance_the_trusted_time), 0);
+}
+
+static void expiry_does_not_use_a_view_from_before_the_clock_was_confirmed(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start((struct roles_options){ .nodes = 1 });
+	const struct documents docs = { .store = r->store, .clock = &r->clock };
+	const struct pin_ask ask = { .given = ASK_EXPIRY, .ttl_us = US_PER_DAY };
+	const struct ulid id = roles_pin(r, "ada", 0, &ask);
+	struct err err;
+	bool found;
+
+	keep_time(r);
+	roles_run(r, US_PER_MIN);
+	r->now += 7 * US_PER_DAY;
+	roles_pin(r, "ada", 1, NULL);
+	plan_all(r); /* the lanes now share a view that doubts the clock */
+	assert_true(recovery_confirm_time(&docs, &err));
+	run_ttl(r);
+	roles_status(r, "ada", id, &found);
+	assert_false(found);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -246,6 +306,8 @@ int main(void)
 		cmocka_unit_test(every_lane_knows_of_a_drain_before_the_walk),
 		cmocka_unit_test(a_walk_waits_for_a_pass_that_does_not_know_of_the_drain),
 		cmocka_unit_test(a_wake_row_stays_if_the_nodes_changed_during_its_pass),
+		cmocka_unit_test(a_wake_row_goes_if_only_the_trusted_time_advanced),
+		cmocka_unit_test(expiry_does_not_use_a_view_from_before_the_clock_was_confirmed),
 	};
 
 	return cmocka_run_group_tests_name("role/lanes", tests, NULL, NULL);
