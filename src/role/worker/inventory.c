@@ -20,6 +20,10 @@
 #define ROWS_A_STEP   4000
 #define HOLDINGS_PAGE 250
 
+/* While a worker has tasks, its checks together get a quarter of its time. */
+#define BUSY_SHARE        4
+#define STEP_PAUSE_MAX_US US_PER_MIN
+
 /* Each pin that is reported may become an entry of lost+found.  A check reports this many, or a share
  * of a large node, and the next check waits in proportion. */
 #define FINDS_A_CHECK    5000
@@ -66,6 +70,7 @@ struct inventory {
 	bool has_unknown;  /* the store did not know that such a pin is there */
 	unsigned pb;       /* compared up to this bucket, and in it ... */
 	struct cid after;  /* ... up to this CID */
+	int64_t step_at;   /* mono; the next rows are not read before then */
 	bool singly;       /* bucket by bucket: one of them cannot be read */
 	struct arena *mem; /* of one pin, or one page of holdings */
 };
@@ -676,14 +681,36 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 	return true;
 }
 
+/* The worker's one thread serves no node while it reads rows.  Without a pause, each fetch slot would
+ * make one call between two steps. */
+static int64_t pause_after_step(const struct worker *w, int64_t took_us)
+{
+	int64_t comparing = 0, pause_us;
+	bool is_busy = false;
+
+	for (unsigned i = 0; i < w->n_nodes; i++) {
+		const struct node *node = w->nodes[i];
+
+		comparing += node->inventory && node->inventory->phase == COMPARING;
+		is_busy |= node->journal.tasks.n > 0;
+	}
+	pause_us = is_busy ? (BUSY_SHARE * comparing - 1) * took_us : 0;
+	return pause_us < STEP_PAUSE_MAX_US ? pause_us : STEP_PAUSE_MAX_US;
+}
+
 bool inventory_step(struct node *node, int64_t *due_us, struct err *err)
 {
+	const int64_t began_at = node_mono_us(node);
 	struct inventory *inv = node->inventory;
 	size_t rows = 0, looked;
 	bool full = false;
 
 	if (!inv || inv->phase != COMPARING)
 		return true;
+	if (began_at < inv->step_at) {
+		sooner(due_us, inv->step_at);
+		return true;
+	}
 	for (unsigned i = 0; i < PAGES_A_STEP && rows < ROWS_A_STEP; i++, rows += looked) {
 		if (inv->pb == PEER_PIN_BUCKETS)
 			break;
@@ -694,6 +721,8 @@ bool inventory_step(struct node *node, int64_t *due_us, struct err *err)
 	}
 	if (inv->pb == PEER_PIN_BUCKETS)
 		return next_phase(node, err) || break_off(node);
-	sooner(due_us, node_mono_us(node));
+	inv->step_at = node_mono_us(node);
+	inv->step_at += pause_after_step(node->worker, inv->step_at - began_at);
+	sooner(due_us, inv->step_at);
 	return true;
 }

@@ -209,6 +209,59 @@ static void a_comparison_reads_pages_of_rows_and_not_a_row_for_each_pin(void **s
 	assert_in_range(r->store_calls - before, 1, PINS / 2);
 }
 
+struct slow_reads {
+	struct roles *roles;
+	int64_t first_at, last_at, total_us;
+};
+
+static void read_slowly(void *ctx, enum table table)
+{
+	struct slow_reads *reads = ctx;
+
+	if (table != TABLE_PINS_BY_PEER)
+		return;
+	if (reads->first_at == 0)
+		reads->first_at = reads->roles->now;
+	reads->roles->now += 10 * US_PER_MS;
+	reads->total_us += 10 * US_PER_MS;
+	reads->last_at = reads->roles->now;
+}
+
+/* The share of its time that the next inventory check of a large node keeps the worker reading. */
+static unsigned percent_spent_reading(struct roles *r)
+{
+	struct slow_reads reads = { .roles = r };
+	struct node *node = r->worker->nodes[0];
+
+	r->failing.before_read = read_slowly;
+	r->failing.ctx = &reads;
+	node->compare_at = r->now;
+	do
+		work(r, 10 * US_PER_MS);
+	while (node->inventory);
+	r->failing.before_read = NULL;
+	assert_true(reads.total_us > 0);
+	return (unsigned)(100 * reads.total_us / (reads.last_at - reads.first_at));
+}
+
+/* The worker has one thread, so no fetch begins or ends while it waits for the store. */
+static void an_inventory_check_leaves_most_of_the_time_to_fetches(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	enum { PINS = 8100 }; /* three steps, of which the last is short */
+
+	for (unsigned i = 0; i < PINS; i++) {
+		roles_pin(r, "ada", 1000 + i, NULL);
+		if (i % 1000 == 0)
+			roles_run(r, 2 * US_PER_S);
+	}
+	roles_run(r, 10 * US_PER_S);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), PINS);
+	assert_in_range(percent_spent_reading(r), 90, 100);
+	trickle(r, 1);
+	assert_in_range(percent_spent_reading(r), 20, 30);
+}
+
 /* The second list is read for what the first one and the rows leave in doubt. */
 static void a_pin_under_our_name_that_nobody_asked_for_gets_an_entry(void **state UNUSED)
 {
@@ -543,6 +596,7 @@ int main(void)
 		cmocka_unit_test(a_pin_made_after_the_listing_does_not_count_as_lost),
 		cmocka_unit_test(more_strays_than_the_bus_has_room_for_are_told_bit_by_bit),
 		cmocka_unit_test(strays_are_told_once),
+		cmocka_unit_test(an_inventory_check_leaves_most_of_the_time_to_fetches),
 		cmocka_unit_test(a_root_that_an_upload_is_pinning_gets_no_entry),
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_the_server_was_away),
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_its_report_waited),
