@@ -26,7 +26,7 @@ struct ttl {
 	int64_t dropped_to; /* hours before this are gone */
 	uint64_t shards;    /* owned at the last step */
 	int64_t saved_to;   /* wall; the cursor that was stored last */
-	struct holds trust; /* the last trusted time and its tolerance, as of the last step */
+	struct holds last_holds; /* what decides on expiry, as of the last step */
 	_Atomic int64_t polls_until; /* mono */
 	bool was_empty; /* at the last step, a cluster's queue had nothing within a scan */
 	/* what is being read, a page in each step */
@@ -266,14 +266,14 @@ static int64_t rest_until(const struct ttl *t, int64_t mono, int64_t next_expiry
 	return due;
 }
 
-/* Whether the cached view of the nodes may be from before the clock was confirmed.  It is not dropped
- * for each new trusted time, because running passes would keep their wake rows, and their owners
- * would be recounted. */
-static bool view_may_doubt_clock(const struct ttl *t, const struct holds *holds, int64_t now_us)
+/* Whether the cached view of the nodes may be from before a confirmation of the clock, or from restore
+ * mode.  It is not dropped for each new trusted time, because running passes would keep their wake
+ * rows, and their owners would be recounted. */
+static bool view_may_hold_expiry(const struct ttl *t, const struct holds *holds, int64_t now_us)
 {
-	if (t->trust.expiry_seen_at == 0)
-		return holds->expiry_seen_at != 0;
-	return holds_doubt_clock(&t->trust, now_us);
+	if (t->last_holds.expiry_seen_at == 0 && holds->expiry_seen_at != 0)
+		return true;
+	return holds_reason(&t->last_holds, WORK_EXPIRY, now_us) != NOT_HELD;
 }
 
 bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
@@ -282,20 +282,22 @@ bool ttl_step(struct ttl *t, int64_t *due_us, struct err *err)
 	int64_t now = clock_wall_us(clock), mono = clock_mono_us(clock), next;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct holds holds;
-	bool more = false, skipped;
+	bool more = false, skipped, view_is_outdated;
 
 	*due_us = mono;
 	if (!follow_shards(t, err) ||
 	    !recovery_read(&(struct documents){ t->options.replan.store, clock }, mem, &holds, err))
 		return false;
+	view_is_outdated = view_may_hold_expiry(t, &holds, now);
+	t->last_holds = (struct holds){ .restored_at = holds.restored_at,
+					.expiry_seen_at = holds.expiry_seen_at,
+					.max_gap_us = holds.max_gap_us };
 	if (holds_reason(&holds, WORK_EXPIRY, now)) {
 		*due_us = mono + HELD_POLL_US;
 		return true;
 	}
-	if (view_may_doubt_clock(t, &holds, now))
+	if (view_is_outdated)
 		replanner_forget_peers(t->replanner);
-	t->trust = (struct holds){ .expiry_seen_at = holds.expiry_seen_at,
-				   .max_gap_us = holds.max_gap_us };
 	if (!skip_if_empty(t, now, mono, &skipped, err))
 		return false;
 	if (skipped) {

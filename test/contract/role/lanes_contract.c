@@ -1,6 +1,7 @@
 /* What the lanes of a role share, and what they learn before a walk and before a wake row goes. */
 #include "contract/role/reconciler_roles.h"
 #include "service/recovery.h"
+#include "service/restored.h"
 
 #define LANES 4
 #define MIB   (UINT64_C(1) << 20)
@@ -296,6 +297,30 @@ static void expiry_does_not_use_a_view_from_before_the_clock_was_confirmed(void 
 	assert_false(found);
 }
 
+/* The TTL role reads each expiry once, so only a sweep would end a pin that it passes over. */
+static void expiry_does_not_use_a_view_from_restore_mode(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start((struct roles_options){ .nodes = 1 });
+	const struct documents docs = { .store = r->store, .clock = &r->clock };
+	const struct pin_ask ask = { .given = ASK_EXPIRY, .ttl_us = US_PER_H };
+	const struct ulid id = roles_pin(r, "ada", 0, &ask);
+	struct err err;
+	bool found;
+
+	keep_time(r);
+	roles_run(r, US_PER_MIN);
+	assert_true(recovery_mark_restored(&docs, 0, &err));
+	r->now += 2 * US_PER_H;
+	keep_time(r);
+	run_ttl(r);
+	roles_pin(r, "ada", 1, NULL);
+	plan_all(r); /* the lanes now share a view of restore mode */
+	assert_true(recovery_prepare_end(&docs, false, &err) && restored_clear(r->store, &err));
+	run_ttl(r);
+	roles_status(r, "ada", id, &found);
+	assert_false(found);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -308,6 +333,7 @@ int main(void)
 		cmocka_unit_test(a_wake_row_stays_if_the_nodes_changed_during_its_pass),
 		cmocka_unit_test(a_wake_row_goes_if_only_the_trusted_time_advanced),
 		cmocka_unit_test(expiry_does_not_use_a_view_from_before_the_clock_was_confirmed),
+		cmocka_unit_test(expiry_does_not_use_a_view_from_restore_mode),
 	};
 
 	return cmocka_run_group_tests_name("role/lanes", tests, NULL, NULL);
