@@ -682,12 +682,16 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 }
 
 /* The worker's one thread serves no node while it reads rows.  Without a pause, each fetch slot would
- * make one call between two steps. */
-static int64_t pause_after_step(const struct worker *w, int64_t took_us)
+ * make one call between two steps.  A collection is skipped if its check takes too long, so that
+ * check does not pause. */
+static int64_t pause_after_step(const struct node *checked, int64_t took_us)
 {
+	const struct worker *w = checked->worker;
 	int64_t comparing = 0, pause_us;
 	bool is_busy = false;
 
+	if (checked->gc.phase == GC_COMPARING)
+		return 0;
 	for (unsigned i = 0; i < w->n_nodes; i++) {
 		const struct node *node = w->nodes[i];
 
@@ -722,7 +726,7 @@ bool inventory_step(struct node *node, int64_t *due_us, struct err *err)
 	if (inv->pb == PEER_PIN_BUCKETS)
 		return next_phase(node, err) || break_off(node);
 	inv->step_at = node_mono_us(node);
-	inv->step_at += pause_after_step(node->worker, inv->step_at - began_at);
+	inv->step_at += pause_after_step(node, inv->step_at - began_at);
 	sooner(due_us, inv->step_at);
 	return true;
 }

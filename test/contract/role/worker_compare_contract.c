@@ -260,6 +260,9 @@ static void an_inventory_check_leaves_most_of_the_time_to_fetches(void **state U
 	assert_in_range(percent_spent_reading(r), 90, 100);
 	trickle(r, 1);
 	assert_in_range(percent_spent_reading(r), 20, 30);
+	/* A collection is skipped if its check takes too long, and a full node always has tasks. */
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
+	assert_in_range(percent_spent_reading(r), 90, 100);
 }
 
 /* The second list is read for what the first one and the rows leave in doubt. */
