@@ -5,8 +5,8 @@
 #include <stdint.h>
 
 #define SWEEP_CIDS 256 /* of one step */
-/* The time to read and judge a settled CID, as bench/import measures it on ScyllaDB. */
-#define SWEEP_CID_US 80
+/* The time to read and judge a settled CID, as bench/import measures it on ScyllaDB with 10^7 pins. */
+#define SWEEP_CID_US 120
 
 struct sweep_work {       /* of one step */
 	size_t pages;     /* of CIDs, of idempotency keys or of an owner's pins */

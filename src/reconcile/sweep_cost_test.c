@@ -23,19 +23,19 @@ static void a_sweep_that_checks_every_cid_takes_longer(void **state UNUSED)
 {
 	const struct sweep_pace pace = { 20 * US_PER_MS, 5000 };
 
-	assert_int_equal((int)sweep_seconds(256000, 64, pace), 40);
-	assert_int_equal((int)sweep_seconds(256000, 1, pace), 354);
+	assert_int_equal((int)sweep_seconds(256000, 64, pace), 50);
+	assert_int_equal((int)sweep_seconds(256000, 1, pace), 364);
 }
 
 static void the_budget_for_a_duration_gives_that_duration(void **state UNUSED)
 {
-	for (uint64_t cids = 400000000; cids < 7000000000; cids *= 2) {
+	for (uint64_t cids = 400000000; cids < 4500000000; cids *= 2) {
 		const struct sweep_pace pace = { .budget = sweep_budget_for((double)cids, 64,
 									    600000) };
 
 		assert_in_range((uint64_t)sweep_seconds((double)cids, 64, pace), 594000, 600000);
 	}
-	assert_int_equal(sweep_budget_for(8e9, 64, 600000), 0);
+	assert_int_equal(sweep_budget_for(5e9, 64, 600000), 0);
 }
 
 static void a_large_node_is_listed_less_often(void **state UNUSED)

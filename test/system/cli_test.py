@@ -423,12 +423,12 @@ class Pins(Case):
         self.assertGreater(much["nodes"], 1000)
         self.assertIn("remedy", next(t for t in much["tables"] if t["table"] == "pins_by_peer"))
         sweeps = [model("--pins", "1e12", "--servers", n)["sweep_seconds"] for n in ("1", "50")]
-        self.assertEqual(sweeps, [158125000, 3162500])
+        self.assertEqual(sweeps, [198125000, 3962500])
         shown = self.run_it("model", "--pins", "1e12").stdout
         self.assertIn("137 M  more to import 11.6 M pins per second\n", shown)
-        self.assertIn("A sweep by 3 servers takes about 610 days", shown)
-        weekly = "For a week, set planner.sweep_pause to 0s and planner.sweep_budget to 22593."
-        self.assertIn(weekly, self.run_it("model", "--pins", "2e10").stdout)
+        self.assertIn("A sweep by 3 servers takes about 764 days", shown)
+        weekly = "For a week, set planner.sweep_pause to 0s and planner.sweep_budget to 25228."
+        self.assertIn(weekly, self.run_it("model", "--pins", "1.4e10").stdout)
         self.assertNotIn("week", self.run_it("model").stdout)
         self.assertIn("No setting brings it to a week", shown)
         self.assertRegex(shown, r"\npins_by_peer .* large\n")
