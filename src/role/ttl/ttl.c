@@ -19,13 +19,13 @@ enum phase {
 struct ttl {
 	struct ttl_options options;
 	struct replanner *replanner;
-	int64_t scan_at;    /* mono; the next whole scan */
-	int64_t scanned_to; /* wall; what expired by then was seen by a whole scan; 0: never */
-	int64_t ended_to;   /* wall; the same of any step */
-	int64_t shown_to;   /* wall; what expires by then was shown as expiring */
-	int64_t dropped_to; /* hours before this are gone */
-	uint64_t shards;    /* owned at the last step */
-	int64_t saved_to;   /* wall; the cursor that was stored last */
+	int64_t scan_at;         /* mono; the next whole scan */
+	int64_t scanned_to;      /* wall; what expired by then was seen by a whole scan; 0: never */
+	int64_t ended_to;        /* wall; the same of any step */
+	int64_t shown_to;        /* wall; what expires by then was shown as expiring */
+	int64_t dropped_to;      /* hours before this are gone */
+	uint64_t shards;         /* owned at the last step */
+	int64_t saved_to;        /* wall; the cursor that was stored last */
 	struct holds last_holds; /* what decides on expiry, as of the last step */
 	_Atomic int64_t polls_until; /* mono */
 	bool was_empty; /* at the last step, a cluster's queue had nothing within a scan */
