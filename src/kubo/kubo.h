@@ -121,6 +121,7 @@ struct kubo_op {
 	bool drop;       /* of REPO_VERIFY: delete each block that is corrupt or cannot be read */
 	bool online;     /* of DAG_EXPORT: fetch the blocks that are missing */
 	bool local_only; /* of PIN_ADD: fail if the root is missing; Kubo still fetches other blocks */
+	bool yields;     /* of PIN_LIST: pause between the parts while other calls run */
 	uint64_t bytes_per_s; /* of DAG_EXPORT; 0: no limit */
 	int64_t stall_us; /* of PIN_ADD, DAG_EXPORT: give up after so long without progress; 0: 2 min */
 	int64_t timeout_us; /* for the whole call; 0: the kind's own, none for PIN_ADD */

@@ -14,6 +14,8 @@
 #define EVENTS_AT_ONCE   64
 #define AWAY_US          (100 * US_PER_MS) /* a shorter pause between two rounds is ignored */
 #define HEARTBEAT_PAUSES 8                 /* a heartbeat times out after this many long pauses */
+/* Three times as long as parsing a part takes.  That allows 20,000 pins a second, nearly Kubo's own rate. */
+#define LIST_PAUSE_US (18 * US_PER_MS)
 
 struct kubo_curl {
 	struct kubo base;
@@ -370,6 +372,19 @@ static void forget(struct kubo_curl *k, struct transfer *t)
 	t->state = TRANSFER_IDLE;
 }
 
+/* While other calls run, all lists together take about a quarter of the thread's time. */
+static int64_t list_pause_us(const struct kubo_curl *k, const struct transfer *list)
+{
+	int64_t lists = 0;
+	bool has_others = false;
+
+	for (const struct transfer *t = list->op.yields ? k->live : NULL; t; t = t->after) {
+		lists += t->op.kind == KUBO_PIN_LIST;
+		has_others |= t->op.kind != KUBO_PIN_LIST && t->state == TRANSFER_RUNNING;
+	}
+	return has_others ? lists * LIST_PAUSE_US : 0;
+}
+
 /* The caller has read the last result: its memory is free for what comes next. */
 static void leave_shown(struct kubo_curl *k)
 {
@@ -393,8 +408,11 @@ static void leave_shown(struct kubo_curl *k)
 	t->wants_taker = false;
 	t->state = TRANSFER_RUNNING;
 	t->heard_us = clock_mono_us(k->clock);
+	t->ready_us = t->heard_us + list_pause_us(k, t);
+	t->throttled = t->ready_us > t->heard_us;
 	check_by(k, t);
-	curl_easy_pause(t->easy, CURLPAUSE_CONT);
+	if (!t->throttled)
+		curl_easy_pause(t->easy, CURLPAUSE_CONT);
 }
 
 static void show(struct kubo_curl *k, struct transfer *t, struct kubo_done *out)

@@ -86,8 +86,8 @@ struct transfer {
 	uint64_t received; /* bytes of the body */
 	unsigned taken;    /* pins of reply.pins given out already */
 	bool dag;          /* STAT: asks by dag/stat; DAG_EXPORT: reads the failed block alone */
-	bool throttled;    /* DAG_EXPORT: libcurl is paused until ready_us */
-	int64_t ready_us;  /* when the bytes so far are within the rate */
+	bool throttled;    /* DAG_EXPORT, PIN_LIST: libcurl is paused until ready_us */
+	int64_t ready_us;  /* when the bytes so far are within the rate, or a list's pause ends */
 	struct buf
 		unsearched; /* of DAG_FIND: the end of the bytes so far, where a link may begin */
 	struct cid failed_link;         /* of DAG_EXPORT; empty: none was named */

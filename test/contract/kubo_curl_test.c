@@ -497,6 +497,71 @@ static void other_calls_run_between_the_parts_of_a_list(void **state)
 		assert_int_equal(next(rig).kind, KUBO_VERSION);
 }
 
+static int64_t stopped_us;
+
+static int64_t stopped_clock(struct clock *clock)
+{
+	(void)clock;
+	return stopped_us;
+}
+
+/* Polls for about 200 ms, or until the list has ended.  Returns the pins that came meanwhile. */
+static unsigned take_list(struct rig *rig, bool *more)
+{
+	struct kubo_done done;
+	unsigned pins = 0;
+
+	for (unsigned idle = 0; *more && idle < 200;) {
+		if (kubo_next(rig->kubo, 0, &done)) {
+			pins += done.list.n;
+			*more = done.more;
+		} else {
+			idle++;
+			usleep(1000);
+		}
+	}
+	return pins;
+}
+
+/* Parsing a long list would otherwise take all the time of the thread that also makes the other calls. */
+static void a_list_that_yields_pauses_while_another_call_runs(void **state)
+{
+	enum { PINS = 3000 };
+	struct rig *rig = *state;
+	struct kubo_done done;
+	unsigned pins;
+	uint64_t fetch;
+	bool more = true;
+
+	for (unsigned i = 0; i < PINS; i++) {
+		char cid[32];
+
+		snprintf(cid, sizeof(cid), "bafk%u", i);
+		run(rig,
+		    (struct kubo_op){ .kind = KUBO_PIN_ADD, .cid = cid, .type = KUBO_RECURSIVE });
+	}
+	order(rig, "fault?name=silent&on=pin/add");
+	fetch = start(rig,
+		      (struct kubo_op){ .kind = KUBO_PIN_ADD, .cid = CID, .type = KUBO_RECURSIVE });
+	start(rig,
+	      (struct kubo_op){ .kind = KUBO_PIN_LIST, .type = KUBO_RECURSIVE, .yields = true });
+	done = next(rig);
+	stopped_us = clock_mono_us(&rig->clock);
+	rig->clock.mono_us = stopped_clock;
+	pins = done.list.n;
+	pins += take_list(rig, &more);
+	assert_in_range(pins, 1, PINS / 2);
+
+	kubo_cancel(rig->kubo, fetch);
+	assert_int_equal(next(rig).id, fetch);
+	stopped_us +=
+		US_PER_S; /* ends this pause, and with no other call there is no further one */
+	for (unsigned i = 0; more && i < 100; i++)
+		pins += take_list(rig, &more);
+	assert_int_equal(pins, PINS);
+	assert_false(more);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -530,6 +595,8 @@ int main(void)
 			a_heartbeat_times_out_although_the_caller_is_always_busy, set_up,
 			tear_down),
 		cmocka_unit_test_setup_teardown(waking_ends_the_wait, set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_list_that_yields_pauses_while_another_call_runs,
+						set_up, tear_down),
 		cmocka_unit_test_setup_teardown(other_calls_run_between_the_parts_of_a_list, set_up,
 						tear_down),
 	};

@@ -164,9 +164,15 @@ static void count_suspects(struct inventory *inv)
 		inv->suspects += inv->seen[i] & UNDER_OUR_NAME && !is_held(inv, i);
 }
 
+/* A list does not yield to fetches that it blocks, nor when a collection waits for it. */
 static bool start_list(struct node *node, enum kubo_type type, uint64_t *op, struct err *err)
 {
-	return node_call(node, (struct kubo_op){ .kind = KUBO_PIN_LIST, .type = type }, op, err);
+	const struct kubo_op list = { .kind = KUBO_PIN_LIST,
+				      .type = type,
+				      .yields = !kubo_listing_blocks_pins(node->agent) &&
+						node->gc.phase != GC_COMPARING };
+
+	return node_call(node, list, op, err);
 }
 
 void inventory_see_size(struct node *node, uint64_t used_bytes)
