@@ -18,11 +18,8 @@
 
 #define PAGES_A_STEP  64
 #define ROWS_A_STEP   4000
+#define STEP_MAX_US   US_PER_S /* each missing pin costs a read, and the worker must keep reporting */
 #define HOLDINGS_PAGE 250
-
-/* While a worker has tasks, its checks together get a quarter of its time. */
-#define BUSY_SHARE        4
-#define STEP_PAUSE_MAX_US US_PER_MIN
 
 /* Each pin that is reported may become an entry of lost+found.  A check reports this many, or a share
  * of a large node, and the next check waits in proportion. */
@@ -693,7 +690,7 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 static int64_t pause_after_step(const struct node *checked, int64_t took_us)
 {
 	const struct worker *w = checked->worker;
-	int64_t comparing = 0, pause_us;
+	int64_t comparing = 0;
 	bool is_busy = false;
 
 	if (checked->gc.phase == GC_COMPARING)
@@ -704,8 +701,7 @@ static int64_t pause_after_step(const struct node *checked, int64_t took_us)
 		comparing += node->inventory && node->inventory->phase == COMPARING;
 		is_busy |= node->journal.tasks.n > 0;
 	}
-	pause_us = is_busy ? (BUSY_SHARE * comparing - 1) * took_us : 0;
-	return pause_us < STEP_PAUSE_MAX_US ? pause_us : STEP_PAUSE_MAX_US;
+	return is_busy ? pause_after_reads_us(took_us, comparing) : 0;
 }
 
 bool inventory_step(struct node *node, int64_t *due_us, struct err *err)

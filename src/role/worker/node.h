@@ -110,7 +110,8 @@ struct node {
 	bool subscribed;
 	bool syncing; /* reading open copies from the store */
 	struct cid sync_after;
-	bool polling;    /* the same without a known loss; it gives way to `syncing` */
+	int64_t sync_page_at; /* mono; while tasks wait for a slot, the next page is not read before then */
+	bool polling;         /* the same without a known loss; it gives way to `syncing` */
 	int64_t poll_at; /* mono */
 	struct journal journal;
 	bool judge_again; /* the deny list has changed since the journal's cursor left the first task */
@@ -316,6 +317,19 @@ static inline bool node_gc_holds(const struct node *node)
 static inline unsigned slots_of(unsigned max_fetches, bool newcomer)
 {
 	return max_fetches + (newcomer ? (max_fetches + 1) / 2 : 0);
+}
+
+static inline bool node_has_waiting_tasks(const struct node *node)
+{
+	return node->turn.n_fresh + node->removals.n_fresh > 0;
+}
+
+/* The pause that limits so many `readers` of the store together to a quarter of the worker's time. */
+static inline int64_t pause_after_reads_us(int64_t took_us, int64_t readers)
+{
+	const int64_t pause_us = (4 * readers - 1) * took_us;
+
+	return pause_us < US_PER_MIN ? pause_us : US_PER_MIN;
 }
 
 static inline unsigned node_slots(const struct node *node, bool newcomer)

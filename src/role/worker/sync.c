@@ -119,9 +119,27 @@ static bool make_room(struct node *node)
 	return node->journal.tasks.n < room;
 }
 
+/* No fetch begins or ends while the worker waits for a page, so a backlog would slow its own end. */
+static bool gives_way(const struct node *node, int64_t now_us)
+{
+	return now_us < node->sync_page_at && node_has_waiting_tasks(node);
+}
+
+static int64_t count_readers(const struct worker *w)
+{
+	int64_t n = 0;
+
+	for (unsigned i = 0; i < w->n_nodes; i++)
+		n += w->nodes[i]->state == NODE_UP &&
+		     (w->nodes[i]->syncing || w->nodes[i]->polling);
+	return n;
+}
+
 bool sync_step(struct node *node, int64_t *due_us, struct err *err)
 {
+	const int64_t began_at = node_mono_us(node);
 	struct bus_msg *msgs;
+	int64_t ended_at;
 	size_t n;
 
 	poll_when_due(node, due_us);
@@ -129,8 +147,15 @@ bool sync_step(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	if (!make_room(node))
 		return true;
+	if (gives_way(node, began_at)) {
+		sooner(due_us, node->sync_page_at);
+		return true;
+	}
 	if (!take_page(node, &msgs, &n, err))
 		return false;
+	ended_at = node_mono_us(node);
+	node->sync_page_at =
+		ended_at + pause_after_reads_us(ended_at - began_at, count_readers(node->worker));
 	if (n > 0 && !cid_decode(msgs[n - 1].cid, &node->sync_after, err))
 		return false;
 	if (n == PAGE)

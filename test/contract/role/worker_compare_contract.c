@@ -211,6 +211,7 @@ static void a_comparison_reads_pages_of_rows_and_not_a_row_for_each_pin(void **s
 
 struct slow_reads {
 	struct roles *roles;
+	enum table table;
 	int64_t first_at, last_at, total_us;
 };
 
@@ -218,7 +219,7 @@ static void read_slowly(void *ctx, enum table table)
 {
 	struct slow_reads *reads = ctx;
 
-	if (table != TABLE_PINS_BY_PEER)
+	if (table != reads->table)
 		return;
 	if (reads->first_at == 0)
 		reads->first_at = reads->roles->now;
@@ -230,7 +231,7 @@ static void read_slowly(void *ctx, enum table table)
 /* The share of its time that the next inventory check of a large node keeps the worker reading. */
 static unsigned percent_spent_reading(struct roles *r)
 {
-	struct slow_reads reads = { .roles = r };
+	struct slow_reads reads = { .roles = r, .table = TABLE_PINS_BY_PEER };
 	struct node *node = r->worker->nodes[0];
 
 	r->failing.before_read = read_slowly;
@@ -263,6 +264,32 @@ static void an_inventory_check_leaves_most_of_the_time_to_fetches(void **state U
 	/* A collection is skipped if its check takes too long, and a full node always has tasks. */
 	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
 	assert_in_range(percent_spent_reading(r), 90, 100);
+}
+
+/* With a long backlog one poll follows the other, and each fetch slot would make one call for each page. */
+static void a_poll_of_a_backlog_leaves_most_of_the_time_to_fetches(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct slow_reads reads = { .roles = r, .table = TABLE_PEER_OPEN };
+	struct node *node = r->worker->nodes[0];
+
+	fake_kubo_fetch(r->fake, 0, NULL, FAKE_KUBO_NEVER);
+	for (unsigned i = 0; i < 2600; i++) /* eleven pages */
+		roles_pin(r, "ada", i, NULL);
+	roles_run(r, 20 * US_PER_S);
+	r->failing.before_read = read_slowly;
+	r->failing.ctx = &reads;
+	node->poll_at = r->now;
+	do {
+		struct err err;
+		int64_t due;
+
+		r->now += US_PER_MS;
+		assert_true(worker_step(r->worker, r->now, &due, &err));
+	} while (node->polling);
+	r->failing.before_read = NULL;
+	assert_true(reads.total_us >= 100 * US_PER_MS);
+	assert_in_range(100 * reads.total_us / (reads.last_at - reads.first_at), 20, 30);
 }
 
 /* The second list is read for what the first one and the rows leave in doubt. */
@@ -600,6 +627,7 @@ int main(void)
 		cmocka_unit_test(more_strays_than_the_bus_has_room_for_are_told_bit_by_bit),
 		cmocka_unit_test(strays_are_told_once),
 		cmocka_unit_test(an_inventory_check_leaves_most_of_the_time_to_fetches),
+		cmocka_unit_test(a_poll_of_a_backlog_leaves_most_of_the_time_to_fetches),
 		cmocka_unit_test(a_root_that_an_upload_is_pinning_gets_no_entry),
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_the_server_was_away),
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_its_report_waited),
