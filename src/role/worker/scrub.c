@@ -334,6 +334,14 @@ static bool advance(struct node *node, int64_t now, struct err *err)
 	return true;
 }
 
+/* While tasks wait for a slot, the rounds of a worker read the store for a sixteenth of its time. */
+static int64_t pause_after_advance(const struct node *node, int64_t took_us)
+{
+	if (!node_has_waiting_tasks(node))
+		return 0;
+	return pause_after_reads_us(took_us, 4 * (int64_t)node->worker->n_driven);
+}
+
 static bool step_round(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct scrub *s = &node->scrub;
@@ -345,12 +353,16 @@ static bool step_round(struct node *node, int64_t *due_us, struct err *err)
 		scrub_restart(node);
 	if (!s->state.running || is_busy(&s->readers[0]))
 		return true;
+	if (s->next_at < s->yields_until)
+		s->next_at = s->yields_until;
 	if (now >= s->next_at) {
 		/* It waits after a failure, and while there is no room for the task of a repair. */
 		s->next_at = now + node->worker->policy.retry.min_us;
 		if (node->journal.tasks.n < node->worker->policy.journal_max &&
 		    !advance(node, now, err))
 			return false;
+		s->yields_until = node_mono_us(node);
+		s->yields_until += pause_after_advance(node, s->yields_until - now);
 	}
 	if (s->state.running && !s->readers[0].op && s->next_at < *due_us)
 		*due_us = s->next_at;

@@ -48,8 +48,9 @@ struct scrub {
 		uint16_t bucket;
 	} page[SCRUB_PAGE]; /* the next copies of the round */
 	unsigned n_page, page_at;
-	int64_t next_at; /* mono; the round pauses until then */
-	uint64_t rate;   /* of each running call */
+	int64_t next_at;      /* mono; the round pauses until then */
+	int64_t yields_until; /* mono; the earliest next_at, so that fetches get their time */
+	uint64_t rate;        /* of each running call */
 	struct scrub_reader readers[SCRUB_READERS];
 	struct scrub_counts counts;
 	struct read_queue queue;

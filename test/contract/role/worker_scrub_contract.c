@@ -53,6 +53,40 @@ static void a_round_reads_each_copy_once_and_writes_none(void **state UNUSED)
 	assert_int_equal(r->reports, reports);
 }
 
+static void read_copies_slowly(void *ctx, enum table table)
+{
+	struct roles *r = ctx;
+
+	if (table == TABLE_PLACEMENTS_BY_CID)
+		r->now += 100 * US_PER_MS;
+}
+
+/* The worker has one thread, and a round reads the store once for each copy. */
+static void a_round_gives_way_to_fetches_that_wait_for_a_slot(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(300, 1000, 0);
+	uint64_t before;
+
+	r->worker->policy.scrub_rate = 1000 * MIB;
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	r->failing.ctx = r;
+	r->failing.before_read = read_copies_slowly;
+	work(r, 10 * US_PER_S);
+	assert_in_range(exports(r), 40, 100);
+
+	r->failing.before_read = NULL;
+	fake_kubo_fetch(r->fake, 0, NULL, FAKE_KUBO_NEVER);
+	for (unsigned i = 0; i < 100; i++)
+		roles_pin(r, "ada", 1000 + i, NULL);
+	roles_run(r, 10 * US_PER_S); /* the first round ends */
+	before = exports(r);
+	assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ .deep = true }));
+	r->failing.before_read = read_copies_slowly;
+	work(r, 10 * US_PER_S);
+	r->failing.before_read = NULL;
+	assert_in_range(exports(r) - before, 2, 5); /* a sixteenth, shared by two nodes */
+}
+
 static void an_interval_of_zero_turns_the_rounds_off(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(3, 1000, 0);
@@ -424,6 +458,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_round_reads_each_copy_once_and_writes_none),
+		cmocka_unit_test(a_round_gives_way_to_fetches_that_wait_for_a_slot),
 		cmocka_unit_test(an_interval_of_zero_turns_the_rounds_off),
 		cmocka_unit_test(the_rate_holds_and_the_position_survives_a_restart),
 		cmocka_unit_test(a_scrub_yields_to_fetches),
