@@ -34,6 +34,7 @@ role = declare_dependency(
     'worker/empty_block.c',
     'worker/faults.c',
     'worker/fetch_room.c',
+    'worker/hash_set.c',
     'worker/hash_trust.c',
     'worker/foreign.c',
     'worker/gc.c',
@@ -77,7 +78,7 @@ foreach t : ['coordinator/cluster', 'reconciler/known_peer',
     dependencies: [role, store_mem, cmocka]), suite: 'unit')
 endforeach
 
-foreach t : ['worker/fetch_room', 'worker/hash_trust', 'worker/pin_name', 'worker/pin_sample', 'worker/read_queue', 'worker/task', 'worker/turn',
+foreach t : ['worker/fetch_room', 'worker/hash_set', 'worker/hash_trust', 'worker/pin_name', 'worker/pin_sample', 'worker/read_queue', 'worker/task', 'worker/turn',
   'worker/unfinished']
   test('role/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [role, cmocka]), suite: 'unit')

@@ -156,6 +156,7 @@ static void end(struct node *node, struct task *t, unsigned notes)
 	if (notes & NOTE_SETTLED && c->desired) {
 		node->pinned++;
 		node->repaired += t->pin.lost;
+		inventory_note_pinned(node->inventory, &t->cid);
 	} else if (notes & NOTE_SETTLED) {
 		node->unpinned++;
 		past_removals_note(&node->worker->removed,

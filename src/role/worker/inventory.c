@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "planning/wanted.h"
 #include "reconcile/sweep_cost.h"
+#include "role/worker/hash_set.h"
 #include "role/worker/node.h"
 #include "role/worker/pin_name.h"
 
@@ -51,6 +52,7 @@ struct inventory {
 	uint8_t *held;  /* a bit for each of them: a row told of it */
 	size_t n, cap;
 	struct buf direct; /* sorted hashes of direct pins that may stand for a recursive copy */
+	struct hash_set pinned_since; /* by this worker, after the check began */
 	size_t suspects;
 	size_t room; /* so many of them may yet be reported */
 	size_t told;
@@ -79,6 +81,7 @@ void inventory_free(struct inventory *inventory)
 	xfree(inventory->seen);
 	xfree(inventory->held);
 	buf_free(&inventory->direct);
+	hash_set_free(&inventory->pinned_since);
 	arena_free(inventory->mem);
 	xfree(inventory);
 }
@@ -552,10 +555,21 @@ static bool is_only_direct(const struct inventory *inv, struct slice cid)
 	       bsearch(&h, inv->direct.ptr, inv->direct.len / sizeof(h), sizeof(h), hash_cmp);
 }
 
+void inventory_note_pinned(struct inventory *inventory, const struct cid *cid)
+{
+	if (inventory)
+		hash_set_add(&inventory->pinned_since,
+			     hash(inventory, cid_slice(cid)) | UNDER_OUR_NAME);
+}
+
+/* A pin that was made during the check is as well confirmed as one that was listed. */
 static bool is_missing(const struct inventory *inv, const struct peer_pin *row)
 {
-	return row->desired && row->state == COPY_PINNED &&
-	       (!is_listed(inv, row->cid) || is_only_direct(inv, row->cid));
+	if (!row->desired || row->state != COPY_PINNED)
+		return false;
+	if (is_listed(inv, row->cid) && !is_only_direct(inv, row->cid))
+		return false;
+	return !hash_set_has(&inv->pinned_since, hash(inv, row->cid) | UNDER_OUR_NAME);
 }
 
 /* Without a task the removal may never come: nobody is reminded of a copy that is ahead of the store. */
@@ -632,12 +646,13 @@ static bool make_room(struct node *node)
 }
 
 /* Compares a page of what the node should hold, as far as the journal has room for what is
- * missing; *looked: so many rows. */
+ * missing and its reads fit into STEP_MAX_US; *looked: so many rows. */
 static bool compare_page(struct node *node, size_t *looked, bool *full, struct err *err)
 {
 	struct inventory *inv = node->inventory;
 	unsigned last_pb = inv->singly ? inv->pb : PEER_PIN_BUCKETS - 1;
 	struct peer_pin *rows;
+	int64_t until_us;
 	size_t n, i;
 
 	*looked = 0;
@@ -655,7 +670,8 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 		inv->singly = true;
 		return true;
 	}
-	for (i = 0; i < n; i++) {
+	until_us = node_mono_us(node) + STEP_MAX_US;
+	for (i = 0; i < n && node_mono_us(node) < until_us; i++) {
 		bool missing = is_missing(inv, &rows[i]);
 
 		if (missing && !make_room(node)) {
@@ -718,7 +734,7 @@ bool inventory_step(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	}
 	for (unsigned i = 0; i < PAGES_A_STEP && rows < ROWS_A_STEP; i++, rows += looked) {
-		if (inv->pb == PEER_PIN_BUCKETS)
+		if (inv->pb == PEER_PIN_BUCKETS || node_mono_us(node) >= began_at + STEP_MAX_US)
 			break;
 		if (!compare_page(node, &looked, &full, err))
 			return false;

@@ -648,6 +648,8 @@ bool inventory_start(struct node *node, struct err *err) MUST_CHECK;
 bool inventory_take(struct node *node, const struct kubo_done *done, struct err *err) MUST_CHECK;
 /* Goes on comparing after the list has ended, and lowers *due_us if there is more to do. */
 bool inventory_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
+/* Tells a running check that the node has the pin now, although its list may lack it. */
+void inventory_note_pinned(struct inventory *inventory, const struct cid *cid); /* NULL is fine */
 /* True while the node is sending its list of pins. */
 bool inventory_is_listing(const struct inventory *inventory); /* NULL: false */
 /* How many reports it may give yet. */

@@ -446,6 +446,71 @@ static void a_pin_made_after_the_listing_does_not_count_as_lost(void **state UNU
 	}
 }
 
+/* During an import, a check of a large node meets hundreds of thousands of them. */
+static void a_pin_made_during_a_check_is_left_to_the_next_one(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	const uint64_t *calls = fake_kubo_seen(r->fake, 0)->calls;
+	struct node *node = r->worker->nodes[0];
+	const uint64_t lists = calls[KUBO_PIN_LIST];
+	uint64_t looks;
+
+	fake_kubo_knobs(r->fake, 0)->latency_us = 3 * US_PER_S;
+	node->compare_at = 0;
+	while (calls[KUBO_PIN_LIST] < lists + 2) /* the recursive pins have been listed */
+		roles_run(r, 10 * US_PER_MS);
+	fake_kubo_knobs(r->fake, 0)->latency_us = 0;
+	for (unsigned i = 0; i < 100; i++)
+		roles_pin(r, "ada", i, NULL);
+	roles_run(r, 2 * US_PER_S);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 100);
+	assert_non_null(node->inventory);
+	looks = calls[KUBO_PIN_LS];
+	roles_run(r, US_PER_MIN);
+	assert_null(node->inventory);
+	assert_int_equal(calls[KUBO_PIN_LS], looks);
+
+	fake_kubo_lose_pin(r->fake, 0, roles_text(r, 1));
+	node->compare_at = 0;
+	roles_run(r, US_PER_MIN);
+	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+}
+
+static void read_copies_slowly(void *ctx, enum table table)
+{
+	struct roles *r = ctx;
+
+	if (table == TABLE_PLACEMENTS_BY_CID)
+		r->now += 50 * US_PER_MS;
+}
+
+/* Each missing pin costs a read.  A worker that sends no report meanwhile has all its nodes marked down. */
+static void many_lost_pins_and_a_slow_store_do_not_stall_the_worker(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct node *node = r->worker->nodes[0];
+	enum { PINS = 300 };
+
+	for (unsigned i = 0; i < PINS; i++)
+		roles_pin(r, "ada", i, NULL);
+	roles_run(r, 10 * US_PER_S);
+	fake_kubo_lose_repo(r->fake, 0);
+	r->failing.before_read = read_copies_slowly;
+	r->failing.ctx = r;
+	node->compare_at = r->now;
+	do {
+		const int64_t began_at = r->now += 10 * US_PER_MS;
+		struct err err;
+		int64_t due;
+
+		assert_true(worker_step(r->worker, r->now, &due, &err));
+		assert_in_range(r->now - began_at, 0, 2 * US_PER_S);
+	} while (node->inventory);
+	r->failing.before_read = NULL;
+	roles_run(r, US_PER_MIN);
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), PINS);
+}
+
 enum { STRAYS = 100, SMALL_QUEUE = 32 };
 
 static void put_strays(struct roles *r)
@@ -624,6 +689,8 @@ int main(void)
 		cmocka_unit_test(what_is_still_to_be_removed_is_no_stray),
 		cmocka_unit_test(a_comparison_whose_second_list_breaks_off_begins_anew_soon),
 		cmocka_unit_test(a_pin_made_after_the_listing_does_not_count_as_lost),
+		cmocka_unit_test(a_pin_made_during_a_check_is_left_to_the_next_one),
+		cmocka_unit_test(many_lost_pins_and_a_slow_store_do_not_stall_the_worker),
 		cmocka_unit_test(more_strays_than_the_bus_has_room_for_are_told_bit_by_bit),
 		cmocka_unit_test(strays_are_told_once),
 		cmocka_unit_test(an_inventory_check_leaves_most_of_the_time_to_fetches),
