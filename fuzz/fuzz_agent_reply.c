@@ -80,10 +80,12 @@ static bool hello(struct subject *s, struct err *err)
 
 static bool sync_page(struct subject *s, struct err *err)
 {
+	struct read_pause pause = { .mem = s->mem };
 	struct bus_msg *msgs;
 	size_t n;
 
-	if (!cluster_sync(s->cluster, PEER, SLICE_LIT(""), 100, false, s->mem, &msgs, &n, err))
+	if (!cluster_sync(s->cluster, PEER, SLICE_LIT(""), 100, false, &pause, s->mem, &msgs, &n,
+			  err))
 		return false;
 	for (size_t i = 0; i < n; i++)
 		check_assignment(NULL, &msgs[i]);

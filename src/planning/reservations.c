@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/alloc.h"
+#include "base/buf.h"
 #include "model/cid.h"
 #include "reconcile/reserve.h"
 #include "reconcile/weights.h"
@@ -45,6 +46,8 @@ struct reservations {
 		struct reserve met; /* by them */
 		uint64_t backlog;   /* likewise */
 	} round;
+	/* How far the counting thread has crossed the tombstones behind round.to. */
+	struct buf paused_at;
 };
 
 struct reservations *reservations_new(struct store *store, struct clock *clock)
@@ -64,6 +67,7 @@ void reservations_free(struct reservations *r)
 	if (!r)
 		return;
 	pthread_mutex_destroy(&r->lock);
+	buf_free(&r->paused_at);
 	xfree(r->rooms);
 	xfree(r);
 }
@@ -217,6 +221,7 @@ static void end(struct reservations *r, bool over, int64_t began)
 	if (over) {
 		r->known = true;
 		r->round = (struct round){ 0 };
+		r->paused_at.len = 0;
 	}
 	if (r->known)
 		r->next_at = now + PAUSE * (now - began);
@@ -245,31 +250,37 @@ static void meet(struct reservations *r, const struct peer_open *rows, size_t n,
 		room_of(r, round->peer_no)->recent = deferred;
 		find_room(r, round->peer_no)->backlog = round->backlog;
 		*round = (struct round){ .peer_no = round->peer_no + 1 };
-	} else {
+	} else if (n > 0) {
 		round->to.len = (uint8_t)rows[n - 1].cid.len;
 		memcpy(round->to.bytes, rows[n - 1].cid.ptr, round->to.len);
 	}
 	pthread_mutex_unlock(&r->lock);
 }
 
-/* Goes on with a peer until all its copies were met, or *left rows were read. */
+/* Goes on with a peer until all its copies were met, or *left rows or a page of tombstones were read. */
 static bool count_peer(struct reservations *r, uint32_t peer_no, struct reserve deferred,
 		       size_t *left, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct read_pause pause = { .mem = mem };
 	struct peer_open *rows;
 	size_t n;
 
+	if (r->round.peer_no == peer_no)
+		pause.state = arena_copy(mem, buf_slice(&r->paused_at));
+	r->paused_at.len = 0;
 	if (r->round.peer_no != peer_no) {
 		pthread_mutex_lock(&r->lock);
 		r->round = (struct round){ .peer_no = peer_no };
 		pthread_mutex_unlock(&r->lock);
 	}
-	if (!store_open_copies(r->store, peer_no, cid_slice(&r->round.to), *left, mem, &rows, &n,
-			       err))
+	if (!store_walk_open_copies(r->store, peer_no, cid_slice(&r->round.to), *left, &pause, mem,
+				    &rows, &n, err))
 		return false;
-	meet(r, rows, n, n < *left, deferred);
-	*left -= n;
+	if (pause.is_paused)
+		buf_add_slice(&r->paused_at, pause.state);
+	meet(r, rows, n, n < *left && !pause.is_paused, deferred);
+	*left = pause.is_paused ? 0 : *left - n;
 	return true;
 }
 

@@ -235,6 +235,13 @@ bool store_woken(struct store *store, const struct wake *wakes, size_t n, struct
 bool store_open_copies(struct store *store, uint32_t peer_no, struct slice after, size_t limit,
 		       struct arena *mem, struct peer_open **out, size_t *n, struct err *err)
 {
+	return store_walk_open_copies(store, peer_no, after, limit, NULL, mem, out, n, err);
+}
+
+bool store_walk_open_copies(struct store *store, uint32_t peer_no, struct slice after, size_t limit,
+			    struct read_pause *pause, struct arena *mem, struct peer_open **out,
+			    size_t *n, struct err *err)
+{
 	struct peer_open key = { .peer_no = peer_no, .cid = after };
 	struct store_query query = {
 		.table = TABLE_PEER_OPEN,
@@ -243,23 +250,31 @@ bool store_open_copies(struct store *store, uint32_t peer_no, struct slice after
 		.after = after.len > 0 ? &key : NULL,
 		.n_after = after.len > 0 ? 4 : 0,
 		.limit = limit,
+		.pause = pause,
 	};
 
 	return read_rows(store, &query, store_read_readable, mem, out, n, err);
 }
+
+#define GLANCE_SHORT_PAGES 4
 
 bool store_glance_at_open_copies(struct store *store, uint32_t peer_no, size_t limit,
 				 struct arena *mem, struct peer_open **out, size_t *n,
 				 struct err *err)
 {
 	const struct peer_open key = { .peer_no = peer_no };
+	struct read_pause pause = { .short_pages = GLANCE_SHORT_PAGES, .mem = mem };
 	struct store_query query = { .table = TABLE_PEER_OPEN,
 				     .equal = &key,
 				     .n_equal = 1,
 				     .limit = limit,
+				     .pause = &pause,
 				     .timeout_ms = 1000 };
 
-	return read_rows(store, &query, store_read_readable, mem, out, n, err);
+	if (!read_rows(store, &query, store_read_readable, mem, out, n, err))
+		return false;
+	return !pause.is_paused ||
+	       err_set(err, ERR_TOO_MUCH, "too many tombstones lie before the open copies");
 }
 
 static struct open_copies open_copies_of(const struct row_list *list)

@@ -33,6 +33,7 @@
 #include "base/rand.h"
 #include "model/cid.h"
 #include "store/lease_watch.h"
+#include "store/read_pause.h"
 #include "store/rows.h"
 #include "store/shard.h"
 
@@ -522,7 +523,13 @@ bool store_open_copies(struct store *store, uint32_t peer_no, struct slice after
 		       struct arena *mem, struct peer_open **out, size_t *n,
 		       struct err *err) MUST_CHECK;
 
-/* The first of them, for a caller that can do without: it fails if a cluster takes over a second. */
+/* The same for a thread that has other work.  `pause` may be NULL. */
+bool store_walk_open_copies(struct store *store, uint32_t peer_no, struct slice after, size_t limit,
+			    struct read_pause *pause, struct arena *mem, struct peer_open **out,
+			    size_t *n, struct err *err) MUST_CHECK;
+
+/* The first of them, for a caller that can do without: it fails if a request to a cluster takes over
+ * a second, or if they lie behind several pages of tombstones. */
 bool store_glance_at_open_copies(struct store *store, uint32_t peer_no, size_t limit,
 				 struct arena *mem, struct peer_open **out, size_t *n,
 				 struct err *err) MUST_CHECK;

@@ -10,6 +10,7 @@
  */
 #pragma once
 
+#include "store/read_pause.h"
 #include "store/schema.h"
 #include "store/store.h"
 
@@ -62,6 +63,8 @@ struct store_query {
 	 * others too.  Nothing else is set but `limit`. */
 	const void *const *among;
 	size_t n_among;
+	/* NULL: the read never pauses.  For unstriped rows that come in key order. */
+	struct read_pause *pause;
 	bool sweeps; /* part of a walk over all pins of one owner, which should not fill a cache */
 	uint32_t timeout_ms; /* of each request to a cluster; 0: the usual one */
 	bool probes; /* asks whether it can be read: store_unreadable() is an answer, not logged */

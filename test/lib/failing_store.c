@@ -152,6 +152,29 @@ static bool may_be_bad(const struct failing_store *f, enum table table)
 		f->bad_due.len > 0);
 }
 
+/* False if the read pauses before it has crossed them all.  Its state is the number crossed so far. */
+static bool cross_dead_pages(struct failing_store *f, struct read_pause *pause)
+{
+	unsigned crossed = 0, pages;
+
+	if (f->dead_pages == 0)
+		return true;
+	if (pause && pause->state.len == sizeof(crossed))
+		memcpy(&crossed, pause->state.ptr, sizeof(crossed));
+	pages = f->dead_pages > crossed ? f->dead_pages - crossed : 0;
+	if (pause) {
+		pause->is_paused = pages > pause->short_pages;
+		pause->state = (struct slice){ 0 };
+	}
+	if (pause && pause->is_paused) {
+		pages = pause->short_pages + 1;
+		crossed += pages;
+		pause->state = arena_copy(pause->mem, SLICE_OF(&crossed, sizeof(crossed)));
+	}
+	f->most_crossed = pages > f->most_crossed ? pages : f->most_crossed;
+	return !pause || !pause->is_paused;
+}
+
 static bool read_guarded(struct failing_store *f, const struct store_query *q, store_row_fn *each,
 			 void *ctx, struct err *err)
 {
@@ -159,6 +182,8 @@ static bool read_guarded(struct failing_store *f, const struct store_query *q, s
 		return before(f, err);
 	if (f->before_read)
 		f->before_read(f->ctx, q->table);
+	if (q->table == TABLE_PEER_OPEN && !q->after && !cross_dead_pages(f, q->pause))
+		return true;
 	if (q->table == TABLE_WAKE && f->wakes_time_out)
 		return err_set(err, ERR_TIMEOUT, "made to time out");
 	if (q->table == TABLE_WAKE && !q->after && (q->shards & (q->shards - 1) || !q->shards))

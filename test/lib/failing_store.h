@@ -44,6 +44,9 @@ struct failing_store {
 	uint32_t bad_bucket, bad_buckets; /* the first, and how many from it on: a damaged block of
 					     facts; 0: none */
 
+	unsigned dead_pages;   /* of tombstones before the first row of peer_open, as in ScyllaDB */
+	unsigned most_crossed; /* of those, by one read */
+
 	void (*before_read)(void *ctx, enum table table); /* what others do then; NULL: nothing */
 	void (*before_sync)(void *ctx); /* what they do while one waits for a disk */
 	void *ctx;

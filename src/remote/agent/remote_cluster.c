@@ -218,16 +218,23 @@ static bool read_assignment(ProtobufCBinaryData json, uint32_t peer_no, struct a
 }
 
 static bool sync_page(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
-		      bool brief, struct arena *mem, struct bus_msg **out, size_t *n,
-		      struct err *err)
+		      bool brief, struct read_pause *pause, struct arena *mem, struct bus_msg **out,
+		      size_t *n, struct err *err)
 {
 	PbPeerQuery *query = peer_query(cluster, peer_no, after, limit, mem);
 	const PbAssignments *reply;
 
 	query->brief = brief;
+	query->may_pause = pause != NULL;
+	if (pause)
+		query->pause_state = grpc_bytes(pause->state);
 	reply = CALL_WITHIN(PAGE_US, "Sync", query, assignments);
 	if (!reply)
 		return false;
+	if (pause) {
+		pause->is_paused = reply->paused;
+		pause->state = arena_copy(pause->mem, grpc_slice(reply->pause_state));
+	}
 	*n = reply->n_messages;
 	*out = arena_new_array(mem, struct bus_msg, *n);
 	for (size_t i = 0; i < *n; i++)

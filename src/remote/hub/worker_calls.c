@@ -287,7 +287,7 @@ static bool check_page(struct worker_call *call, const PbPeerQuery *in, struct e
 	       (in->cid.len == 0 || check_cid(in->cid, err));
 }
 
-static bool reply_assignments(struct worker_call *call, struct bus_msg *msgs, size_t n)
+static PbAssignments *assignments_of(struct worker_call *call, struct bus_msg *msgs, size_t n)
 {
 	PbAssignments *out = PB_NEW(assignments, call->mem);
 	struct buf json = { 0 };
@@ -302,19 +302,26 @@ static bool reply_assignments(struct worker_call *call, struct bus_msg *msgs, si
 		out->messages[i] = grpc_bytes(arena_copy(call->mem, buf_slice(&json)));
 	}
 	buf_free(&json);
-	return reply_with(call, &out->base);
+	return out;
 }
 
 static bool call_sync(struct worker_call *call, struct err *err)
 {
 	const PbPeerQuery *in = call->request;
+	struct read_pause pause = { .state = grpc_slice(in->pause_state), .mem = call->mem };
 	struct bus_msg *msgs;
+	PbAssignments *out;
 	size_t n;
 
-	return check_page(call, in, err) &&
-	       cluster_sync(call->cluster, in->peer, grpc_slice(in->cid), in->limit, in->brief,
-			    call->mem, &msgs, &n, err) &&
-	       reply_assignments(call, msgs, n);
+	if (!check_page(call, in, err) ||
+	    !cluster_sync(call->cluster, in->peer, grpc_slice(in->cid), in->limit, in->brief,
+			  in->may_pause ? &pause : NULL, call->mem, &msgs, &n, err))
+		return false;
+	out = assignments_of(call, msgs, n);
+	out->paused = pause.is_paused;
+	if (pause.is_paused)
+		out->pause_state = grpc_bytes(pause.state);
+	return reply_with(call, &out->base);
 }
 
 static bool call_assignment(struct worker_call *call, struct err *err)
@@ -327,7 +334,7 @@ static bool call_assignment(struct worker_call *call, struct err *err)
 	       check_cid(in->cid, err) &&
 	       cluster_assignment(call->cluster, grpc_slice(in->cid), in->peer, call->mem, &msg,
 				  &found, err) &&
-	       reply_assignments(call, &msg, found);
+	       reply_with(call, &assignments_of(call, &msg, found)->base);
 }
 
 static bool call_allowance(struct worker_call *call, struct err *err)

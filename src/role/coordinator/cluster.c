@@ -231,15 +231,16 @@ static struct bus_msg brief_assignment(const struct peer_open *row)
 }
 
 static bool local_sync(struct cluster *base, uint32_t peer_no, struct slice after, size_t limit,
-		       bool brief, struct arena *mem, struct bus_msg **out, size_t *n,
-		       struct err *err)
+		       bool brief, struct read_pause *pause, struct arena *mem,
+		       struct bus_msg **out, size_t *n, struct err *err)
 {
 	struct coordinator *cluster = downcast(base);
 	struct peer_open *rows;
 	struct cid_view *views;
 	struct slice *cids;
 
-	if (!store_open_copies(cluster->store, peer_no, after, limit, mem, &rows, n, err))
+	if (!store_walk_open_copies(cluster->store, peer_no, after, limit, pause, mem, &rows, n,
+				    err))
 		return false;
 	*out = arena_new_array(mem, struct bus_msg, *n);
 	for (size_t i = 0; brief && i < *n; i++)

@@ -85,10 +85,11 @@ bool cluster_introduce(struct cluster *cluster, uint32_t peer_no, struct slice z
 
 /* The peer's assignments that are not settled, as BUS_PIN_ASSIGN messages in `mem`, by CID
  * after `after`; fewer than `limit` means the end.  One that cannot be read has gen 0.  With `brief`
- * they may have nothing but the CID, the desired state and the attempts, which takes no read for each. */
+ * they may have nothing but the CID, the desired state and the attempts, which takes no read for each.
+ * With `pause`, which may be NULL, it stops at the first page that tombstones cut short. */
 bool cluster_sync(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
-		  bool brief, struct arena *mem, struct bus_msg **out, size_t *n,
-		  struct err *err) MUST_CHECK;
+		  bool brief, struct read_pause *pause, struct arena *mem, struct bus_msg **out,
+		  size_t *n, struct err *err) MUST_CHECK;
 
 /* The peer's copy of one CID as an assignment, settled or not; *found false if it has none. */
 bool cluster_assignment(struct cluster *cluster, struct slice cid, uint32_t peer_no,

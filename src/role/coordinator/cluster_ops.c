@@ -24,9 +24,10 @@ bool cluster_introduce(struct cluster *cluster, uint32_t peer_no, struct slice z
 }
 
 bool cluster_sync(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
-		  bool brief, struct arena *mem, struct bus_msg **out, size_t *n, struct err *err)
+		  bool brief, struct read_pause *pause, struct arena *mem, struct bus_msg **out,
+		  size_t *n, struct err *err)
 {
-	return cluster->ops->sync(cluster, peer_no, after, limit, brief, mem, out, n, err);
+	return cluster->ops->sync(cluster, peer_no, after, limit, brief, pause, mem, out, n, err);
 }
 
 bool cluster_assignment(struct cluster *cluster, struct slice cid, uint32_t peer_no,

@@ -12,8 +12,8 @@ struct cluster_ops {
 	bool (*introduce)(struct cluster *cluster, uint32_t peer_no, struct slice zone,
 			  struct slice_list tags, struct err *err);
 	bool (*sync)(struct cluster *cluster, uint32_t peer_no, struct slice after, size_t limit,
-		     bool brief, struct arena *mem, struct bus_msg **out, size_t *n,
-		     struct err *err);
+		     bool brief, struct read_pause *pause, struct arena *mem, struct bus_msg **out,
+		     size_t *n, struct err *err);
 	bool (*assignment)(struct cluster *cluster, struct slice cid, uint32_t peer_no,
 			   struct arena *mem, struct bus_msg *out, bool *found, struct err *err);
 	bool (*owner_bound)(struct cluster *cluster, struct slice owner, unsigned *out,

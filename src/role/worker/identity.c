@@ -30,6 +30,7 @@ void node_deinit(struct node *node)
 	sources_free(node->sources);
 	map_free(&node->vouched);
 	protect_reset(node);
+	buf_free(&node->sync_paused_at);
 	xfree(node->scrub.orders);
 	read_queue_clear(&node->scrub.queue);
 }
@@ -274,7 +275,7 @@ static bool node_up(struct node *node, const struct kubo_node_id *who, struct er
 	snprintf(node->agent, sizeof(node->agent), "%s", who->agent);
 	node->news = true;
 	node->syncing = true;
-	node->sync_after.len = 0;
+	sync_rewind(node);
 	node->compare_at = 0;
 	recent_forget(&node->scrub.queue, NULL); /* its repository may have been replaced */
 	log_info("node %u is up: %s at %s", node->peer_no, who->peer_id, node->options.kubo.url);

@@ -110,6 +110,7 @@ struct node {
 	bool subscribed;
 	bool syncing; /* reading open copies from the store */
 	struct cid sync_after;
+	struct buf sync_paused_at; /* how far the tombstones behind it are crossed */
 	int64_t sync_page_at; /* mono; while tasks wait for a slot, the next page is not read before then */
 	bool polling;         /* the same without a known loss; it gives way to `syncing` */
 	int64_t poll_at; /* mono */
@@ -657,6 +658,8 @@ size_t inventory_owes(const struct inventory *inventory); /* NULL: none */
 void inventory_free(struct inventory *inventory);         /* NULL is fine */
 
 /* ---- sync.c ---- */
+
+void sync_rewind(struct node *node); /* the next page is the first one */
 
 /* Reads the next page of the node's open copies, if that is due, and lowers *due_us. */
 bool sync_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;

@@ -87,8 +87,8 @@ static bool read_page(struct node *node, bool brief, struct bus_msg **msgs, size
 		      struct err *err)
 {
 	return cluster_sync(node->worker->options.cluster, node->peer_no,
-			    cid_slice(&node->protection.after), PAGE, brief, node->worker->mem,
-			    msgs, n, err);
+			    cid_slice(&node->protection.after), PAGE, brief, NULL,
+			    node->worker->mem, msgs, n, err);
 }
 
 /* A journal that is full leaves failed copies to the store. */

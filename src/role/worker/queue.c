@@ -172,7 +172,7 @@ bool node_evict(struct node *node)
 	 * to do so for each that fails would be to read all for ever. */
 	if (!copy_backs_off(&t->copy)) {
 		node->syncing = true;
-		node->sync_after.len = 0;
+		sync_rewind(node);
 	}
 	node_forget(node, t);
 	return true;

@@ -41,13 +41,20 @@ static bool is_missing(const struct node *node, const struct bus_msg *msg)
 	return node->syncing || msg->copy.attempts == 0;
 }
 
-static bool read_page(struct node *node, bool brief, struct bus_msg **msgs, size_t *n,
-		      struct err *err)
+struct page {
+	struct bus_msg *msgs;
+	size_t n;
+	struct read_pause pause;
+};
+
+static bool read_page(struct node *node, bool brief, struct page *out, struct err *err)
 {
 	const struct worker *w = node->worker;
 
+	out->pause =
+		(struct read_pause){ .state = buf_slice(&node->sync_paused_at), .mem = w->mem };
 	return cluster_sync(w->options.cluster, node->peer_no, cid_slice(&node->sync_after), PAGE,
-			    brief, w->mem, msgs, n, err);
+			    brief, &out->pause, w->mem, &out->msgs, &out->n, err);
 }
 
 static bool take_unknown(struct node *node, const struct bus_msg *listed, size_t n, struct err *err)
@@ -67,25 +74,31 @@ static bool take_unknown(struct node *node, const struct bus_msg *listed, size_t
 }
 
 /* A copy that waits in the journal costs no read of its own. */
-static bool take_page(struct node *node, struct bus_msg **msgs, size_t *n, struct err *err)
+static bool take_page(struct node *node, struct page *page, struct err *err)
 {
 	size_t unknown = 0;
 	struct err why; /* the whole page skips a CID that cannot be read */
 
 	if (node->journal.tasks.n > 0 || !node->syncing) {
-		if (!read_page(node, true, msgs, n, err))
+		if (!read_page(node, true, page, err))
 			return false;
-		for (size_t i = 0; i < *n; i++)
-			unknown += is_missing(node, &(*msgs)[i]);
-		if (unknown <= SINGLY_MAX && take_unknown(node, *msgs, *n, &why))
+		for (size_t i = 0; i < page->n; i++)
+			unknown += is_missing(node, &page->msgs[i]);
+		if (unknown <= SINGLY_MAX && take_unknown(node, page->msgs, page->n, &why))
 			return true;
 	}
-	if (!read_page(node, false, msgs, n, err))
+	if (!read_page(node, false, page, err))
 		return false;
-	for (size_t i = 0; i < *n; i++)
-		if (node->syncing || is_missing(node, &(*msgs)[i]))
-			take(node, &(*msgs)[i]);
+	for (size_t i = 0; i < page->n; i++)
+		if (node->syncing || is_missing(node, &page->msgs[i]))
+			take(node, &page->msgs[i]);
 	return true;
+}
+
+void sync_rewind(struct node *node)
+{
+	node->sync_after.len = 0;
+	node->sync_paused_at.len = 0;
 }
 
 static void poll_when_due(struct node *node, int64_t *due_us)
@@ -99,7 +112,7 @@ static void poll_when_due(struct node *node, int64_t *due_us)
 		node->poll_at = now + every_us;
 	} else if (now >= node->poll_at) {
 		node->polling = true;
-		node->sync_after.len = 0;
+		sync_rewind(node);
 		node->poll_at = now + every_us;
 	}
 	sooner(due_us, node->poll_at);
@@ -138,9 +151,9 @@ static int64_t count_readers(const struct worker *w)
 bool sync_step(struct node *node, int64_t *due_us, struct err *err)
 {
 	const int64_t began_at = node_mono_us(node);
-	struct bus_msg *msgs;
+	struct page page;
 	int64_t ended_at;
-	size_t n;
+	bool ok;
 
 	poll_when_due(node, due_us);
 	if (node->state != NODE_UP || !(node->syncing || node->polling))
@@ -151,14 +164,18 @@ bool sync_step(struct node *node, int64_t *due_us, struct err *err)
 		sooner(due_us, node->sync_page_at);
 		return true;
 	}
-	if (!take_page(node, &msgs, &n, err))
+	ok = take_page(node, &page, err);
+	node->sync_paused_at.len = 0; /* after a failure too: the database may have refused it */
+	if (!ok)
 		return false;
+	if (page.pause.is_paused)
+		buf_add_slice(&node->sync_paused_at, page.pause.state);
 	ended_at = node_mono_us(node);
 	node->sync_page_at =
 		ended_at + pause_after_reads_us(ended_at - began_at, count_readers(node->worker));
-	if (n > 0 && !cid_decode(msgs[n - 1].cid, &node->sync_after, err))
+	if (page.n > 0 && !cid_decode(page.msgs[page.n - 1].cid, &node->sync_after, err))
 		return false;
-	if (n == PAGE)
+	if (page.n == PAGE || page.pause.is_paused)
 		sooner(due_us, node_mono_us(node));
 	else
 		node->syncing = node->polling = false;

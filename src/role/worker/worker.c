@@ -264,7 +264,7 @@ static bool take_assignments(struct node *node, int64_t *due_us, struct err *err
 		return true;
 	if (bus_overflowed(w->options.bus, BUS_PIN_ASSIGN, node->peer_no)) {
 		node->syncing = true;
-		node->sync_after.len = 0;
+		sync_rewind(node);
 		node->news |= node->knows_epoch; /* the server may be back with a restored store */
 	}
 	if (!bus_take(w->options.bus, BUS_PIN_ASSIGN, node->peer_no, TAKE_MAX, take_assignment,

@@ -175,12 +175,27 @@ static size_t parts_wanted(const struct reading *r)
 {
 	size_t parts = rows_wanted(r) / PART_ROWS;
 
+	if (r->q->pause) /* a paging state belongs to one call */
+		return 1;
 	return r->spacing == 0 || r->alone || parts == 0 ? 1 : parts;
 }
 
 static int32_t page_of(size_t rows)
 {
 	return (int32_t)(rows < PAGE_ROWS ? rows : PAGE_ROWS);
+}
+
+/* At the end of a page that was cut short.  The database's paging state is only valid for
+ * the same call, which the next read repeats if this one has given no row. */
+static void pause_if_due(struct reading *r, struct slice paging_state)
+{
+	struct read_pause *pause = r->q->pause;
+
+	if (!pause || r->alone || r->short_pages++ < pause->short_pages)
+		return;
+	pause->is_paused = r->enough = true;
+	if (r->given == 0)
+		pause->state = arena_copy(pause->mem, paging_state);
 }
 
 /* All pages of a call, of which the first is there.  Of one that goes `to_the_end` what is left may
@@ -202,6 +217,9 @@ static bool take_pages(struct reading *r, struct cql_call call, struct cql_rows 
 		*more = rows->paging_state.ptr && !r->enough;
 		if (*more && n == 0)
 			count_empty_page(r);
+		if (*more && to_the_end && n < (uint32_t)call.page_size)
+			pause_if_due(r, rows->paging_state);
+		*more &= !r->enough;
 		if (!*more || (to_the_end && r->last && r->last == r->taken && parts_wanted(r) > 1))
 			break;
 		state.len = 0;
@@ -328,6 +346,7 @@ static bool add_parts(struct reading *r, struct round *round, int64_t before, in
 {
 	size_t rows = rows_wanted(r), parts = parts_wanted(r);
 	uint64_t part = r->spacing * PART_ROWS, left = size_of(before, last);
+	struct cql_call *call;
 
 	r->round = rows;
 	rows += parts > 1 ? PART_ROWS / 4 : 0; /* the others may bring some less */
@@ -344,7 +363,12 @@ static bool add_parts(struct reading *r, struct round *round, int64_t before, in
 	if (left <= PLACE && ends_inside(r, last))
 		return call_place(r, r->q->until, r->q->n_until - 1, false, round->mem,
 				  next_call(round), err);
-	return call_range(r, before, last, rows, round->mem, next_call(round), err);
+	call = next_call(round);
+	if (!call_range(r, before, last, rows, round->mem, call, err))
+		return false;
+	call->paging_state = r->paused_at;
+	r->paused_at = (struct slice){ 0 };
+	return true;
 }
 
 static bool take_round(struct reading *r, const struct round *round, bool *more, struct err *err)
@@ -545,6 +569,7 @@ static bool read_range(struct reading *r, int64_t last, struct err *err)
 
 	if (read_rounds(r, last, err))
 		return true;
+	r->paused_at = (struct slice){ 0 }; /* smaller reads are other calls */
 	if (!was_too_much(r, err))
 		return false;
 	if (!r->alone) {
@@ -681,6 +706,12 @@ bool reading_run(struct reading *r, struct err *err)
 	const struct store_query *q = r->q;
 	int order = after_order(q);
 
+	if (q->pause) {
+		if (q->pause->state.len > 0)
+			r->paused_at = q->pause->state;
+		q->pause->state = (struct slice){ 0 };
+		q->pause->is_paused = false;
+	}
 	if (order > 0)
 		return true;
 	if (order < 0 && q->n_equal >= layout_token_columns(q->table))

@@ -39,6 +39,8 @@ struct reading { /* one query; reading() makes it */
 	int stripe; /* the one that is read; negative: each row's own */
 	size_t given;
 	unsigned empty_pages;
+	unsigned short_pages;
+	struct slice paused_at; /* the paging state of its first range call; empty: none */
 	bool enough;
 	/* Of the page that came last: the first and the last row that is wanted, and the last one. */
 	const void *first, *last, *taken;

@@ -292,6 +292,58 @@ static void a_poll_of_a_backlog_leaves_most_of_the_time_to_fetches(void **state 
 	assert_in_range(100 * reads.total_us / (reads.last_at - reads.first_at), 20, 30);
 }
 
+/* A backlog leaves a tombstone for each copy.  Crossing them all at once would stop the worker, or a
+ * planner that counts the copies on their way, for many seconds. */
+static void polls_cross_tombstones_one_page_at_a_time(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+
+	roles_run(r, US_PER_MIN);
+	r->failing.dead_pages = 25;
+	for (unsigned i = 0; i < 30; i++) {
+		roles_pin(r, "ada", i, NULL);
+		roles_run(r, 10 * US_PER_S);
+	}
+	assert_int_equal(fake_kubo_n_pins(r->fake, 0), 30);
+	assert_int_equal(r->failing.most_crossed, 1);
+}
+
+/* The reply to a client then lacks the pin's place in the queue, and does not wait for it. */
+static void a_glance_gives_up_after_a_few_pages_of_tombstones(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct peer_open *rows;
+	struct err err;
+	size_t n;
+
+	r->failing.dead_pages = 4;
+	assert_true(store_glance_at_open_copies(r->store, PEER, 9, r->mem, &rows, &n, &err));
+	r->failing.dead_pages = 25;
+	assert_false(store_glance_at_open_copies(r->store, PEER, 9, r->mem, &rows, &n, &err));
+	assert_int_equal(r->failing.most_crossed, 5);
+}
+
+/* No planner runs meanwhile, so no reminder brings the assignment. */
+static void a_poll_finds_a_lost_assignment_behind_tombstones(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct err err = { 0 };
+	int64_t due;
+	size_t n;
+
+	roles_run(r, US_PER_MIN);
+	r->failing.dead_pages = 25;
+	roles_pin(r, "ada", 1, NULL);
+	assert_true(planner_step(r->planner, &due, &err));
+	r->now += 20 * US_PER_S; /* the row of the open copy is deferred */
+	assert_true(planner_step(r->planner, &due, &err));
+	assert_true(bus_take(r->bus, BUS_PIN_ASSIGN, PEER, 10, lose, NULL, &n, &err));
+	assert_true(n >= 1);
+	r->worker->nodes[0]->poll_at = r->now;
+	work(r, 5 * US_PER_S);
+	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
+}
+
 /* The second list is read for what the first one and the rows leave in doubt. */
 static void a_pin_under_our_name_that_nobody_asked_for_gets_an_entry(void **state UNUSED)
 {
@@ -695,6 +747,9 @@ int main(void)
 		cmocka_unit_test(strays_are_told_once),
 		cmocka_unit_test(an_inventory_check_leaves_most_of_the_time_to_fetches),
 		cmocka_unit_test(a_poll_of_a_backlog_leaves_most_of_the_time_to_fetches),
+		cmocka_unit_test(polls_cross_tombstones_one_page_at_a_time),
+		cmocka_unit_test(a_glance_gives_up_after_a_few_pages_of_tombstones),
+		cmocka_unit_test(a_poll_finds_a_lost_assignment_behind_tombstones),
 		cmocka_unit_test(a_root_that_an_upload_is_pinning_gets_no_entry),
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_the_server_was_away),
 		cmocka_unit_test(a_removed_upload_is_unpinned_although_its_report_waited),

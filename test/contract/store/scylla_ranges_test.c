@@ -75,19 +75,32 @@ static void start(const char *servers)
 	options.cql = (struct cql_options){ .hosts = &host, .n_hosts = 1, .port = rig.server.port };
 	if (!store_scylla_open(&options, &rig.store, &err))
 		fail_msg("%s", err.text);
-	write_rows(WRITE_PUT, 0, ROWS);
 }
 
-static int start_cassandra(void **state UNUSED)
+static int connect_cassandra(void **state UNUSED)
 {
 	start("--nodes 3 --replicas 2");
 	return 0;
 }
 
+static int start_cassandra(void **state)
+{
+	connect_cassandra(state);
+	write_rows(WRITE_PUT, 0, ROWS);
+	return 0;
+}
+
 /* Whose pages end early, also without a row. */
-static int start_scylla(void **state UNUSED)
+static int connect_scylla(void **state UNUSED)
 {
 	start("--nodes 3 --replicas 2 --shards 2 --page 700");
+	return 0;
+}
+
+static int start_scylla(void **state)
+{
+	connect_scylla(state);
+	write_rows(WRITE_PUT, 0, ROWS);
 	return 0;
 }
 
@@ -304,6 +317,110 @@ static void pins_come_once_and_in_order_of_each_owner(void **state UNUSED)
 	}
 }
 
+/* ---- pauses -------------------------------------------------------------------------------- */
+
+#define OPEN_ROWS 1500 /* the fake ends a page after 100 tombstones */
+
+static bool stays_open(unsigned i)
+{
+	return i == 450 || i == 451 || i == 520 || (i >= 900 && i < 1000);
+}
+
+static struct peer_open open_row(unsigned i, uint8_t cid[36])
+{
+	memset(cid, 0, 36);
+	memcpy(cid, "\x01\x55\x12\x20", 4);
+	cid[4] = (uint8_t)(i >> 8);
+	cid[5] = (uint8_t)i;
+	return (struct peer_open){ .peer_no = 1, .cid = SLICE_OF(cid, 36), .gen = 1 + i };
+}
+
+static void write_open_rows(void)
+{
+	static struct store_write writes[OPEN_ROWS];
+	static struct peer_open rows[OPEN_ROWS];
+	static uint8_t cids[OPEN_ROWS][36];
+	struct err err;
+
+	for (unsigned i = 0; i < OPEN_ROWS; i++) {
+		rows[i] = open_row(i, cids[i]);
+		writes[i] = (struct store_write){ .table = TABLE_PEER_OPEN,
+						  .kind = stays_open(i) ? WRITE_PUT : WRITE_DELETE,
+						  .row = &rows[i] };
+	}
+	if (!rig.store->ops->write(rig.store, writes, OPEN_ROWS, &err))
+		fail_msg("%s", err.text);
+}
+
+struct open_walk {
+	unsigned n, next; /* the rows that have come, and the number behind the last one */
+	unsigned reads, most_requests;
+};
+
+static bool see_open(void *ctx, const void *row)
+{
+	struct open_walk *walk = ctx;
+
+	while (walk->next < OPEN_ROWS && !stays_open(walk->next))
+		walk->next++;
+	assert_int_equal(((const struct peer_open *)row)->gen, ++walk->next);
+	walk->n++;
+	return true;
+}
+
+static struct open_walk walk_open_rows(size_t limit, unsigned short_pages)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct read_pause pause = { .short_pages = short_pages, .mem = mem };
+	struct open_walk walk = { 0 };
+	unsigned before;
+
+	do {
+		uint8_t cid[36];
+		const struct peer_open last = open_row(walk.next - 1, cid);
+		const struct store_query q = { .table = TABLE_PEER_OPEN,
+					       .equal = &last,
+					       .n_equal = 1,
+					       .after = walk.n > 0 ? &last : NULL,
+					       .n_after = walk.n > 0 ? 4 : 0,
+					       .limit = limit,
+					       .pause = &pause };
+		unsigned requests = fake_scylla_count(&rig.server, "read peer_open");
+		struct err err;
+
+		before = walk.n;
+		if (!rig.store->ops->read(rig.store, &q, see_open, &walk, &err))
+			fail_msg("%s", err.text);
+		requests = fake_scylla_count(&rig.server, "read peer_open") - requests;
+		walk.most_requests = requests > walk.most_requests ? requests : walk.most_requests;
+		assert_true(walk.n == before || pause.state.len == 0);
+		assert_in_range(++walk.reads, 1, 200);
+	} while (pause.is_paused || walk.n - before == limit);
+	assert_int_equal(walk.n, 103);
+	return walk;
+}
+
+/* A read also looks into the partition of the row that it continues behind, with up to three requests. */
+static void a_read_pauses_at_a_page_that_tombstones_cut_short(void **state UNUSED)
+{
+	write_open_rows();
+	for (size_t limit = 1; limit <= 256; limit *= 16) {
+		assert_in_range(walk_open_rows(limit, 0).most_requests, 1, 4);
+		assert_in_range(walk_open_rows(limit, 1).most_requests, 2, 5);
+	}
+	assert_in_range(walk_open_rows(256, 0).reads, 14, 18);
+	assert_int_equal(walk_open_rows(256, 20).reads, 1);
+}
+
+/* Cassandra cuts no page short.  It refuses the read, which then goes on in parts. */
+static void a_read_that_may_pause_gets_past_a_refusal(void **state UNUSED)
+{
+	write_open_rows();
+	assert_int_equal(walk_open_rows(256, 0).reads, 1);
+	fake_scylla_order(&rig.server, "tombstones 200");
+	assert_int_equal(walk_open_rows(256, 0).reads, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -314,7 +431,14 @@ int main(void)
 		cmocka_unit_test(pins_come_once_and_in_order_of_each_owner),
 		cmocka_unit_test(parts_with_too_many_deleted_rows_are_read_all_the_same),
 	};
+	const struct CMUnitTest pauses[] = {
+		cmocka_unit_test_setup_teardown(a_read_pauses_at_a_page_that_tombstones_cut_short,
+						connect_scylla, stop),
+		cmocka_unit_test_setup_teardown(a_read_that_may_pause_gets_past_a_refusal,
+						connect_cassandra, stop),
+	};
 
-	return cmocka_run_group_tests_name("cassandra", tests, start_cassandra, stop) +
+	return cmocka_run_group_tests_name("pauses", pauses, NULL, NULL) +
+	       cmocka_run_group_tests_name("cassandra", tests, start_cassandra, stop) +
 	       cmocka_run_group_tests_name("scylla", tests, start_scylla, stop);
 }
