@@ -259,7 +259,7 @@ void kubo_wake(struct kubo *kubo);
 /* How far a running PIN_ADD has come.  False: no such operation (any more). */
 bool kubo_progress(struct kubo *kubo, uint64_t id, struct kubo_progress *out) MUST_CHECK;
 
-/* Changes the limit of a running DAG_EXPORT. */
+/* Changes the limit of a running DAG_EXPORT.  With 0, which is no limit, a PIN_LIST stops yielding. */
 void kubo_set_rate(struct kubo *kubo, uint64_t id, uint64_t bytes_per_s);
 
 /* True from Kubo 0.39 on, whose repo/verify can delete corrupt blocks.  Pure. */

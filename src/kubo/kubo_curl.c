@@ -552,8 +552,10 @@ static void curl_set_rate(struct kubo *kubo, uint64_t id, uint64_t bytes_per_s)
 {
 	struct transfer *t = find(curl_of(kubo), id);
 
-	if (t)
-		t->op.bytes_per_s = bytes_per_s;
+	if (!t)
+		return;
+	t->op.bytes_per_s = bytes_per_s;
+	t->op.yields &= bytes_per_s > 0;
 }
 
 static bool curl_add_node(struct kubo *kubo, const struct kubo_node *cfg, struct err *err)

@@ -524,13 +524,12 @@ static unsigned take_list(struct rig *rig, bool *more)
 }
 
 /* Parsing a long list would otherwise take all the time of the thread that also makes the other calls. */
-static void a_list_that_yields_pauses_while_another_call_runs(void **state)
+static void check_pauses_of_a_list(struct rig *rig, bool lifts_limit)
 {
 	enum { PINS = 3000 };
-	struct rig *rig = *state;
 	struct kubo_done done;
+	uint64_t fetch, list;
 	unsigned pins;
-	uint64_t fetch;
 	bool more = true;
 
 	for (unsigned i = 0; i < PINS; i++) {
@@ -543,8 +542,8 @@ static void a_list_that_yields_pauses_while_another_call_runs(void **state)
 	order(rig, "fault?name=silent&on=pin/add");
 	fetch = start(rig,
 		      (struct kubo_op){ .kind = KUBO_PIN_ADD, .cid = CID, .type = KUBO_RECURSIVE });
-	start(rig,
-	      (struct kubo_op){ .kind = KUBO_PIN_LIST, .type = KUBO_RECURSIVE, .yields = true });
+	list = start(rig, (struct kubo_op){
+				  .kind = KUBO_PIN_LIST, .type = KUBO_RECURSIVE, .yields = true });
 	done = next(rig);
 	stopped_us = clock_mono_us(&rig->clock);
 	rig->clock.mono_us = stopped_clock;
@@ -552,14 +551,27 @@ static void a_list_that_yields_pauses_while_another_call_runs(void **state)
 	pins += take_list(rig, &more);
 	assert_in_range(pins, 1, PINS / 2);
 
-	kubo_cancel(rig->kubo, fetch);
-	assert_int_equal(next(rig).id, fetch);
-	stopped_us +=
-		US_PER_S; /* ends this pause, and with no other call there is no further one */
+	if (lifts_limit) {
+		kubo_set_rate(rig->kubo, list, 0);
+	} else {
+		kubo_cancel(rig->kubo, fetch);
+		assert_int_equal(next(rig).id, fetch);
+	}
+	stopped_us += US_PER_S; /* ends this pause, and there is no further one */
 	for (unsigned i = 0; more && i < 100; i++)
 		pins += take_list(rig, &more);
 	assert_int_equal(pins, PINS);
 	assert_false(more);
+}
+
+static void a_list_that_yields_pauses_while_another_call_runs(void **state)
+{
+	check_pauses_of_a_list(*state, false);
+}
+
+static void a_list_whose_limit_is_lifted_pauses_no_more(void **state)
+{
+	check_pauses_of_a_list(*state, true);
 }
 
 int main(void)
@@ -597,6 +609,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(waking_ends_the_wait, set_up, tear_down),
 		cmocka_unit_test_setup_teardown(a_list_that_yields_pauses_while_another_call_runs,
 						set_up, tear_down),
+		cmocka_unit_test_setup_teardown(a_list_whose_limit_is_lifted_pauses_no_more, set_up,
+						tear_down),
 		cmocka_unit_test_setup_teardown(other_calls_run_between_the_parts_of_a_list, set_up,
 						tear_down),
 	};

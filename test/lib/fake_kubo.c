@@ -188,7 +188,10 @@ static void client_set_rate(struct kubo *kubo, uint64_t id, uint64_t bytes_per_s
 {
 	struct call *call = find_call(client_of(kubo), id);
 
-	if (call)
+	if (call && call->op.kind == KUBO_PIN_LIST)
+		call->client->fake->nodes[call->node].seen.list_yields = call->op.yields &=
+			bytes_per_s > 0;
+	else if (call)
 		call->client->fake->nodes[call->node].seen.rate = call->op.bytes_per_s =
 			bytes_per_s;
 }

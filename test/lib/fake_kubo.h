@@ -156,6 +156,7 @@ struct fake_kubo_seen { /* what reached a node so far */
 	unsigned adds;                     /* pin/add running now */
 	unsigned adds_most;                /* and at most at one time */
 	uint64_t rate;                     /* of the last export, as it was set last */
+	bool list_yields;                  /* of the last list, as it was set last */
 	char last_addr[KUBO_ADDR_MAX + 1]; /* of swarm/connect */
 };
 const struct fake_kubo_seen *fake_kubo_seen(struct fake_kubo *fake, unsigned node);

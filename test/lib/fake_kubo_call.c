@@ -301,6 +301,7 @@ static void run_pin_list(struct call *call, int64_t now_us)
 {
 	struct fake_node *node = node_of(call);
 
+	node->seen.list_yields = call->op.yields;
 	if (node_of(call)->knobs.no_lists) {
 		call_end(call, KUBO_UNKNOWN, 0, "the list broke off", now_us);
 		return;

@@ -116,6 +116,7 @@ static void compare_first(struct node *node)
 	node->gc.until = node_mono_us(node) + COMPARING_MAX_US;
 	node->gc.compared_at = 0;
 	node->compare_at = 0;
+	inventory_hurry(node);
 	sharing_begin(node);
 }
 

@@ -175,6 +175,12 @@ static bool start_list(struct node *node, enum kubo_type type, uint64_t *op, str
 	return node_call(node, list, op, err);
 }
 
+void inventory_hurry(struct node *node)
+{
+	if (inventory_is_listing(node->inventory))
+		kubo_set_rate(node->worker->options.kubo, node->inventory->op, 0);
+}
+
 void inventory_see_size(struct node *node, uint64_t used_bytes)
 {
 	const uint64_t loss = node->used_bytes > used_bytes ? node->used_bytes - used_bytes : 0;

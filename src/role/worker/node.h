@@ -651,6 +651,7 @@ bool inventory_take(struct node *node, const struct kubo_done *done, struct err 
 bool inventory_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 /* Tells a running check that the node has the pin now, although its list may lack it. */
 void inventory_note_pinned(struct inventory *inventory, const struct cid *cid); /* NULL is fine */
+void inventory_hurry(struct node *node); /* a running list stops yielding to fetches */
 /* True while the node is sending its list of pins. */
 bool inventory_is_listing(const struct inventory *inventory); /* NULL: false */
 /* How many reports it may give yet. */

@@ -1,5 +1,6 @@
 /* What role/worker/ promises of comparisons with a node's whole list, and of many nodes. */
 #include "contract/role/worker_roles.h"
+#include "service/restored.h"
 
 #define OURS "pinfold/test" /* the name of the worker's pins */
 
@@ -266,6 +267,41 @@ static void an_inventory_check_leaves_most_of_the_time_to_fetches(void **state U
 	assert_in_range(percent_spent_reading(r), 90, 100);
 }
 
+static bool is_any_checking(const struct worker *w)
+{
+	for (unsigned i = 0; i < w->n_nodes; i++)
+		if (w->nodes[i]->inventory)
+			return true;
+	return false;
+}
+
+static void the_checks_of_several_nodes_share_one_budget(void **state UNUSED)
+{
+	enum { NODES = 3, PINS = 8100 };
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = NODES });
+	const struct pin_ask all = { .given = ASK_REPLICAS, .rf_min = NODES, .rf_max = NODES };
+	struct slow_reads reads = { .roles = r, .table = TABLE_PINS_BY_PEER };
+
+	for (unsigned i = 0; i < PINS; i++) {
+		roles_pin(r, "ada", 1000 + i, &all);
+		if (i % 1000 == 0)
+			roles_run(r, 2 * US_PER_S);
+	}
+	trickle(r, 1);
+	r->failing.before_read = read_slowly;
+	r->failing.ctx = &reads;
+	for (unsigned i = 0; i < NODES; i++) {
+		assert_int_equal(fake_kubo_n_pins(r->fake, i), PINS);
+		r->worker->nodes[i]->compare_at = r->now;
+	}
+	do
+		work(r, 10 * US_PER_MS);
+	while (is_any_checking(r->worker));
+	r->failing.before_read = NULL;
+	assert_in_range(100 * reads.total_us / (reads.last_at - reads.first_at), 20, 30);
+}
+
 /* With a long backlog one poll follows the other, and each fetch slot would make one call for each page. */
 static void a_poll_of_a_backlog_leaves_most_of_the_time_to_fetches(void **state UNUSED)
 {
@@ -528,6 +564,70 @@ static void a_pin_made_during_a_check_is_left_to_the_next_one(void **state UNUSE
 	assert_non_null(fake_kubo_pin(r->fake, 0, roles_text(r, 1)));
 }
 
+/* Returns when the node has been asked for its recursive pins.  Its answer takes three seconds. */
+static void begin_slow_check(struct roles *r)
+{
+	const uint64_t *calls = fake_kubo_seen(r->fake, 0)->calls;
+	const uint64_t lists = calls[KUBO_PIN_LIST];
+
+	fake_kubo_knobs(r->fake, 0)->latency_us = 3 * US_PER_S;
+	r->worker->nodes[0]->compare_at = 0;
+	while (calls[KUBO_PIN_LIST] == lists)
+		roles_run(r, 10 * US_PER_MS);
+	fake_kubo_knobs(r->fake, 0)->latency_us = 0;
+}
+
+static void a_list_does_not_yield_to_fetches_that_it_blocks(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+
+	begin_slow_check(r);
+	assert_true(fake_kubo_seen(r->fake, 0)->list_yields);
+	fake_kubo_knobs(r->fake, 0)->agent = "kubo/0.38.0/";
+	roles_restart_worker(r);
+	roles_run(r, US_PER_MIN);
+	begin_slow_check(r);
+	assert_false(fake_kubo_seen(r->fake, 0)->list_yields);
+}
+
+/* A collection is skipped if the check under way and its own take an hour together. */
+static void a_collection_ends_the_pauses_of_a_list(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	const struct fake_kubo_seen *seen = fake_kubo_seen(r->fake, 0);
+
+	begin_slow_check(r);
+	assert_true(seen->list_yields);
+	assert_int_equal(worker_order_gc(r->worker, PEER, false), WORKER_GC_ORDERED);
+	for (unsigned i = 0; seen->calls[KUBO_REPO_GC] == 0; i++) {
+		assert_in_range(i, 0, 600);
+		roles_run(r, 100 * US_PER_MS);
+		assert_false(seen->list_yields);
+	}
+}
+
+/* The check began on the store as it was before, so it says nothing about the restored one. */
+static void a_check_that_spans_a_restore_is_repeated(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	struct node *node = r->worker->nodes[0];
+	struct err err = { 0 };
+
+	trickle(r, 1);
+	assert_true(restored_mark(r->store, r->now, &err));
+	for (unsigned i = 0; node->knows_epoch; i++) {
+		assert_in_range(i, 0, 6000);
+		if (!node->inventory)
+			begin_slow_check(r);
+		node->news = true; /* the reply to a report brings the new epoch */
+		work(r, 10 * US_PER_MS);
+	}
+	assert_null(node->inventory);
+	assert_false(node->checked);
+	roles_run(r, US_PER_MIN);
+	assert_true(node->checked);
+}
+
 static void read_copies_slowly(void *ctx, enum table table)
 {
 	struct roles *r = ctx;
@@ -742,6 +842,10 @@ int main(void)
 		cmocka_unit_test(a_comparison_whose_second_list_breaks_off_begins_anew_soon),
 		cmocka_unit_test(a_pin_made_after_the_listing_does_not_count_as_lost),
 		cmocka_unit_test(a_pin_made_during_a_check_is_left_to_the_next_one),
+		cmocka_unit_test(a_list_does_not_yield_to_fetches_that_it_blocks),
+		cmocka_unit_test(a_collection_ends_the_pauses_of_a_list),
+		cmocka_unit_test(a_check_that_spans_a_restore_is_repeated),
+		cmocka_unit_test(the_checks_of_several_nodes_share_one_budget),
 		cmocka_unit_test(many_lost_pins_and_a_slow_store_do_not_stall_the_worker),
 		cmocka_unit_test(more_strays_than_the_bus_has_room_for_are_told_bit_by_bit),
 		cmocka_unit_test(strays_are_told_once),
