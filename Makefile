@@ -66,8 +66,8 @@ test-full: ## both, and TSan, ASan over system tests, multi-node faults, foreign
 
 test-scylla: setup-test ## contract and system tests on HOSTS=10.0.0.1,10.0.0.2, or on nodes from your `scylla` program
 	@tools/build release own-cluster
-	@HOSTS='$(HOSTS)' OWN_NODES=scylla PYTHONDONTWRITEBYTECODE=1 python3 test/system/own_cluster_test.py
-	@test -n "$(HOSTS)" || PYTHONDONTWRITEBYTECODE=1 python3 test/system/scylla_test.py
+	@HOSTS='$(HOSTS)' OWN_NODES=scylla PYTHONDONTWRITEBYTECODE=1 tools/test-python test/system/database/own_cluster_test.py
+	@test -n "$(HOSTS)" || PYTHONDONTWRITEBYTECODE=1 tools/test-python test/system/database/scylla_test.py
 
 lint: ## only the linters
 	@$(MAKE) --no-print-directory check T='^lint/'

@@ -9,16 +9,16 @@ import time
 import payments
 import released
 import servers
+from cars import Block
+from developers import post
 from distributed import Worker, flags
 from identity import Issuer, totp
-from lost_found_test import FOUND, entries, plant
-from origins_test import Gateway, singly
+from lost_found import FOUND, entries, plant
+from origins import Gateway, singly
 from payments import ask, await_payment, issue, noon, restart_at
-from scrub_test import corrupt
+from real_nodes import corrupt
 from servers import cid_of, until
 from sites import Dns
-from upload_inputs_test import Block
-from upload_links_test import post
 
 SECOND_KINDS = set(
     """audit audit_key billing_account billing_events closed_month cluster_fill evm_transfer grant member metering

@@ -2,7 +2,7 @@
 """Writes test/compat/released/COMMIT/ with the program of a release.
 
     git worktree add ../released COMMIT && make -C ../released && make
-    PINFOLD_PROGRAM=../released/build/pinfold PYTHONPATH=test/system \\
+    PINFOLD_PROGRAM=../released/build/pinfold PYTHONPATH=test/system/support \\
         tools/test-python test/compat/make_fixtures.py COMMIT ../released
 
 The fixtures of a release are written once and never changed.

@@ -1,8 +1,6 @@
 # What each release stored and offered.  The keyspace of the first is opened by system/cassandra.
 document_kinds = executable('document_kinds', 'document_kinds.c', dependencies: store_rocksdb)
-compat_env = servers_env + {'PYTHONPATH': meson.project_source_root() / 'test/system',
-  'SKEW_CLOCK': skew_clock.full_path(), 'OUR_CLIENT': our_client.full_path(),
-  'DOCUMENT_KINDS': document_kinds.full_path()}
+compat_env = servers_env + {'OUR_CLIENT': our_client.full_path(), 'DOCUMENT_KINDS': document_kinds.full_path()}
 test('compat', find_program('python3'), args: files('compat_test.py'), depends: [pinfold, skew_clock],
   env: compat_env, suite: ['contract', 'no-tsan'], timeout: 300)
 foreach name, t : {
@@ -29,14 +27,8 @@ foreach name, t : {
     depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,
     suite: t[1], timeout: 1800, priority: 20)
 endforeach
-foreach name, class : {'rolling': ['Rolling', 'Deliveries'], 'rolling_ab974c57': 'FromSchema7', 'rolling_eafb001b': 'FromSchema6'}
-  test('compat/' + name, test_python, args: [files('rolling_test.py'), class], depends: pinfold, env: compat_env,
-    suite: ['system', 'once', name == 'rolling' ? 'more' : 'full'], timeout: 900, priority: 20)
-endforeach
 test('compat/striped_logs', test_python, args: files('striped_logs_test.py'), env: compat_env,
   depends: [pinfold, fake_kubo_server, skew_clock, our_client], suite: ['system', 'once', 'full'], timeout: 900)
-test('compat/stray', test_python, args: files('stray_test.py'), depends: pinfold, env: compat_env,
-  suite: ['system', 'once', 'full'], timeout: 900)
 foreach name, t : {
   'merge': ['Merge', ['contract', 'no-tsan', 'slow']],
   'to_rocksdb': ['ToRocksDb', ['contract', 'once', 'more']],

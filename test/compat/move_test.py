@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`pinfold migrate --from-store` of a store with every kind of state.  The tests of documents_test.py then run on the
+"""`pinfold migrate --from-store` of a store with every kind of state.  The tests of document_cases.py then run on the
 target.
 
 usage: move_test.py ToRocksDb|ToSimulatedScylla|ToCassandra|Merge
@@ -8,7 +8,7 @@ usage: move_test.py ToRocksDb|ToSimulatedScylla|ToCassandra|Merge
 import json
 import time
 
-import documents_test
+import document_cases
 import history
 import released
 import servers
@@ -113,7 +113,7 @@ class Moved:
         self.assertEqual(ask(p, "webhook", "ls"), [])
 
 
-class ToRocksDb(Moved, documents_test.Later, servers.Story):
+class ToRocksDb(Moved, document_cases.Later, servers.Story):
     def new_store(self, directory):
         return {}
 
@@ -121,7 +121,7 @@ class ToRocksDb(Moved, documents_test.Later, servers.Story):
         """It has no clock of its own."""
 
 
-class ToSimulatedScylla(Moved, documents_test.Later, servers.Story):
+class ToSimulatedScylla(Moved, document_cases.Later, servers.Story):
     def move_database(self, moment):
         self.scylla.order(f"clock {int(moment - time.time())}")
 
@@ -132,7 +132,7 @@ class ToSimulatedScylla(Moved, documents_test.Later, servers.Story):
         return cql_options("127.0.0.1", self.scylla.port)
 
 
-class ToCassandra(Moved, documents_test.Documents, servers.Story):
+class ToCassandra(Moved, document_cases.Documents, servers.Story):
     def new_store(self, directory):
         cassandra = released.cassandra_at(directory, self.state["time"])
         self.addCleanup(cassandra.stop)

@@ -13,6 +13,7 @@ import servers
 KEYSPACE = "released"
 # These fields of /v1/peers describe running nodes, not what was stored.
 LIVE = {"up", "foreign_pins", "lost_pins", "unreached_nodes"}
+OUR_CLIENT = pathlib.Path(os.environ.get("OUR_CLIENT", servers.ROOT / "build/test/lib/our_client"))
 
 
 def differences(old, new, path):

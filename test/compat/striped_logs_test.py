@@ -9,11 +9,10 @@ import time
 import unittest.mock
 
 import servers
-from distributed import flags
-from documents_test import OUR_CLIENT
+from distributed import flags, replication
 from identity import records
-from many_servers_test import replication
 from payments import ask, clock_at, noon, restart_at
+from released import OUR_CLIENT
 from servers import cid_of, say, until
 
 KEYSPACE = "ipfs_pins"

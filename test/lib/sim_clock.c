@@ -4,7 +4,7 @@
  * The processes of a test share that time through the file SIM_CLOCK_FILE.  Each reading of a clock adds a
  * microsecond, so that a loop that waits for a new reading ends.  A timed wait blocks without a timeout,
  * and a thread of this library ends it once the test has advanced the time past its deadline.
- * test/system/sim_clock.py is the test's side.
+ * test/system/support/sim_clock.py is the test's side.
  */
 #undef _FORTIFY_SOURCE /* it defines poll() inline */
 

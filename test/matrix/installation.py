@@ -11,7 +11,7 @@ import payments
 import servers
 from database_user import manual_blocks
 from distributed import Worker, flags
-from mail_test import PASSWORD, USER, MailServer
+from mail_server import PASSWORD, USER, MailServer
 from servers import until
 from sites import start_dht
 

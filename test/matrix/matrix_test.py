@@ -10,7 +10,7 @@ import servers
 from database_user import attention, manual_blocks
 from exceptions import CLOSING, RESTORE, TOTAL_LOSS
 from fixture import PROBES, Matrix
-from lost_found_test import FOUND
+from lost_found import FOUND
 from servers import cid_of, until
 
 MIB = 1 << 20

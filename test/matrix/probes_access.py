@@ -3,11 +3,11 @@
 import json
 
 import servers
+from developers import post
 from identity import Issuer, totp
 from installation import DEFAULT_QUOTA
 from probe import Probe, pick, subject_of
 from servers import cid_of, until
-from upload_links_test import post
 
 
 class Owners(Probe):

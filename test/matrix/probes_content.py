@@ -4,8 +4,8 @@ import json
 import re
 
 from exceptions import DELAYED_ITEMS
-from lost_found_test import FOUND, plant
-from origins_test import Gateway
+from lost_found import FOUND, plant
+from origins import Gateway
 from probe import Probe, pick
 from servers import cid_of, until
 

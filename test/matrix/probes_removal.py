@@ -2,11 +2,11 @@
 
 import os
 
+from developers import post
 from probe import Probe
 from probes_billing import invoices, set_price
 from probes_content import WithSite
 from servers import cid_of, until
-from upload_links_test import post
 
 
 def is_served(page):

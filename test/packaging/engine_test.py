@@ -11,7 +11,7 @@ import subprocess
 import servers
 import virtual_machine
 from debian_root import DebianRoot, ccache_directory
-from packages_test import copy_working_tree
+from installations import copy_working_tree
 from servers import ROOT
 
 BASE, KUBO = "docker.io/library/debian:12-slim", "docker.io/ipfs/kubo:v0.43.1"

@@ -4,10 +4,10 @@ import json
 import os
 import subprocess
 
-import go_switch_test
+import go_switch
 import ipfs_cluster
 import servers
-from go_peer_test import Peer, pin_lines, simulated_database
+from go_peer import Peer, pin_lines, simulated_database
 from servers import until
 
 
@@ -20,7 +20,7 @@ def mount_into_root(source, inside):
     return ["/usr/sbin/chroot", root]
 
 
-class MoveWithThePackage(go_switch_test.Move):
+class MoveWithThePackage(go_switch.MoveCases):
     PEER, N_PEERS = Peer, 3
 
     def setUp(self):
@@ -40,7 +40,7 @@ class Image(servers.Story):
         [kubo] = servers.Kubos(self.dir, 1).nodes
         peer, cid = Peer(self.dir / "volume", kubo), kubo.put_block(b"in a container")
         peer.service("state", "import", "-f", stdin=pin_lines(cid))
-        go_switch_test.select_scylla(peer, db)
+        go_switch.select_scylla(peer, db)
         container = [*mount_into_root(peer.dir, "/data/ipfs-cluster"), *json.loads(os.environ["IMAGE_COMMAND"])]
         self.assertEqual(subprocess.check_output([*container, "state", "migrate"], text=True), "Copied 1 pins.\n")
         with subprocess.Popen([*container, "daemon"]) as daemon:

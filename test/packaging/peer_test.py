@@ -10,7 +10,7 @@ import containerfile
 import ipfs_cluster
 import servers
 import virtual_machine
-from packages_test import InDebianRoot, copy_working_tree
+from installations import InDebianRoot, copy_working_tree
 from servers import ROOT
 
 

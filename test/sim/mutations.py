@@ -267,7 +267,7 @@ def judge(tree, name, seeds):
     if wrong:
         sys.exit(f"mutations: {name!r} does not build:\n{wrong}")
     if name in GATE:
-        return run([tree / "tools/test-python", tree / "test/system/gate_test.py", "--failfast"], GATE_S)
+        return run([tree / "tools/test-python", tree / "test/system/pins/gate_test.py", "--failfast"], GATE_S)
     if name in TESTS:
         return run([tree / "build" / program, *args], TEST_S,
                    {variable: str(tree / "build" / path) for variable, path in helpers.items()})

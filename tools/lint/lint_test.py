@@ -13,7 +13,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 CASES = {  # linter: the error, a new path, an exempt path
     "clang-tidy": ("int f(void)\n{\n\tint *p = 0;\n\treturn *p;\n}\n", "src/new.c", "src/bin/main.c"),
     "clang-tidy-quick": ("#define TWICE(x) x * 2\nint f(void);\n", "src/new.c", "src/bin/main.c"),
-    "ruff": ("import os\n", "test/new_test.py", "test/system/servers.py"),
+    "ruff": ("import os\n", "test/new_test.py", "test/system/support/servers.py"),
     "mypy": ("def f(a):\n    return a\n", "tools/new.py", "tools/embed.py"),
     "shellcheck": ("#!/bin/sh\nrm $1\n", "tools/new", "tools/run"),
 }

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """Fails for a test that no tier runs: a Meson test, a test file, or a class of a Python test file.
 
+It also fails for a file that imports from a test.
+
 usage: untiered.py ROOT BUILD, with tools/ in PYTHONPATH
 """
 
@@ -48,7 +50,7 @@ def meson_tests(build: pathlib.Path) -> list[Test]:
 
 def makefile_tests(root: pathlib.Path) -> list[Test]:
     """`make test-scylla` starts its files itself."""
-    files = re.findall(r"^\t.*python3 (\S+_test\.py)$", (root / "Makefile").read_text(), re.M)
+    files = re.findall(r"^\t.*test-python (\S+_test\.py)$", (root / "Makefile").read_text(), re.M)
     return [Test(name=file, suites={"soak"}, words=[file], sources={root / file}) for file in files]
 
 
@@ -64,6 +66,10 @@ def classes_in(file: pathlib.Path) -> Iterator[Class]:
         if isinstance(node, ast.ClassDef):
             has_cases = any(isinstance(part, ast.FunctionDef) and part.name.startswith("test") for part in node.body)
             yield Class(file=file, name=node.name, bases=tuple(map(ast.unparse, node.bases)), has_cases=has_cases)
+
+
+def imported_tests(file: pathlib.Path) -> list[str]:
+    return re.findall(r"^ *(?:from|import) (\w+_test)\b", file.read_text(), re.M)
 
 
 def lineage(child: Class, classes: list[Class]) -> set[Class]:
@@ -96,11 +102,17 @@ def problems(root: pathlib.Path, tests: list[Test]) -> Iterator[str]:
         if file not in used:
             yield f"{file.relative_to(root)}: no test in a meson.build runs this file"
 
-    classes = [c for file in files if file.suffix == ".py" for c in classes_in(file)]
+    helpers = sorted(set((root / "test").rglob("*.py")) - set(files))
+    for file in sorted(root.glob("test/**/*.py")):
+        for module in imported_tests(file):
+            yield f"{file.relative_to(root)}: imports from the test {module}; move what both need into a helper"
+
+    classes = [c for file in files + helpers if file.suffix == ".py" for c in classes_in(file)]
     selected = {c for test in tests for c in selected_classes(test, classes)}
     covered = {ancestor for c in selected for ancestor in lineage(c, classes)}
+    run = used.intersection(files)
     for c in classes:
-        if c.file in used and c not in covered and any(ancestor.has_cases for ancestor in lineage(c, classes)):
+        if c.file in run and c not in covered and any(ancestor.has_cases for ancestor in lineage(c, classes)):
             yield f"{c.file.relative_to(root)}: no test in a meson.build names the class {c.name}"
 
 

@@ -41,10 +41,15 @@ class Lint(unittest.TestCase):
         self.assertIn("names the class Other", problem)
 
     def test_a_class_that_inherits_its_cases_from_another_file(self):
-        (self.root / "test/b_test.py").write_text(CLASSES)
-        self.file.write_text("class Third(b_test.One): pass\nclass Fourth(Other): pass\n")
+        (self.root / "test/cases.py").write_text(CLASSES)
+        self.file.write_text("class Third(cases.One): pass\nclass Fourth(Other): pass\n")
         self.assertIn("test/a_test.py: no test in a meson.build names the class Third", self.problems(["Fourth"]))
         self.assertIn("test/a_test.py: no test in a meson.build names the class Fourth", self.problems(["Third"]))
+
+    def test_an_import_from_a_test(self):
+        (self.root / "test/helper.py").write_text("from a_test import One\n")
+        [problem] = self.problems([])
+        self.assertIn("test/helper.py: imports from the test a_test", problem)
 
     def test_a_file_that_no_test_uses(self):
         names = ["b_contract.c", "b_test.c", "b_test.py", "fuzz_b.c"]

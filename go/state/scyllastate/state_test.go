@@ -25,7 +25,7 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// open returns an empty state on the database that test/system/go_peer_test.py started.
+// open returns an empty state on the database that test/system/go_peer/go_peer_test.py started.
 func open(t testing.TB) *ScyllaState {
 	var cfg Config
 	check(t, cfg.LoadJSON([]byte(os.Getenv("PINFOLD_TEST_SCYLLADB"))))

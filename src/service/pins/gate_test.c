@@ -1,4 +1,4 @@
-/* Dry runs and reservations.  test/system/gate_test.py crosses the guards with the operations. */
+/* Dry runs and reservations.  test/system/pins/gate_test.py crosses the guards with the operations. */
 #include "service/pins/gate.h"
 
 #include "bus/local/bus_local.h"

@@ -1,0 +1,21 @@
+# The web console.
+system_tests += {
+  'console_browser': {'run': [files('console_browser_test.py')], 'suites': ['once', 'full'], 'timeout': 1800},
+  'console_in_a_browser': {'run': [files('console_browser_test.py'), 'Pages', '-k', 'test_system', '-k',
+    'dropped_file'],
+    'suites': ['once', 'more'], 'timeout': 600},
+  'console_files': {'run': [files('console_files_test.py'), 'Files'], 'suites': ['once', 'full'], 'timeout': 1800},
+  'console_files_on_cluster': {'run': [files('console_files_test.py'), 'OnCluster', '-k', 'removed', '-k', 'sign_in'],
+    'suites': ['once', 'full'], 'timeout': 1800},
+  'console_operator': {'run': [files('console_operator_test.py')], 'suites': ['once', 'full'], 'timeout': 1800},
+  'console_routes': {'run': [files('console_routes_test.py'), 'Routes'], 'suites': ['once'], 'timeout': 1500},
+  'console_routes_on_cluster': {'run': [files('console_routes_test.py'), 'OnCluster'], 'suites': ['once', 'full'],
+    'timeout': 1500},
+  'console_scale': {'run': [files('console_scale_test.py')], 'suites': ['once', 'full'], 'timeout': 1800},
+  'console_tenant': {'run': [files('console_tenant_test.py'), 'Tenant'], 'suites': ['once', 'full'], 'timeout': 1800},
+  'console_tenant_on_cluster': {'run': [files('console_tenant_test.py'), 'OnCluster', '-k', 'content', '-k',
+    'events', '-k', 'replaced'],
+    'suites': ['once', 'full'], 'timeout': 1800},
+  'console': {'run': [files('console_test.py')], 'timeout': 1500},
+  'console_unfinished': {'run': [files('console_unfinished_test.py')], 'suites': ['once', 'full'], 'timeout': 1800},
+}

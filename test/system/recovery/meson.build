@@ -1,0 +1,14 @@
+# Crashes, backups, restores and wrong clocks.
+system_tests += {
+  'backup': {'run': [files('backup_test.py'), 'Backups']},
+  'backup_as_root': {'run': [files('backup_test.py'), 'AsRoot'], 'suites': ['once', 'full']},
+  'backup_manual': {'run': [files('backup_test.py'), 'Manual'], 'suites': ['more']},
+  'backup_on_cassandra': {'run': [files('backup_test.py'), 'ManualOnCassandra'], 'suites': ['once', 'full']},
+  'kill9': {'run': [files('kill9_test.py')], 'suites': ['more'], 'timeout': 600, 'priority': 20},
+  'kill9_200': {'run': [files('kill9_test.py'), '200'], 'suites': ['soak'], 'timeout': 7200},
+  'kill9_5': {'run': [files('kill9_test.py'), '5'], 'suites': ['once'], 'timeout': 600, 'priority': 20},
+  'lost_found': {'run': [files('lost_found_test.py'), 'Rollback', 'Restore'], 'suites': ['more']},
+  'lost_found_uploads': {'run': [files('lost_found_test.py'), 'Uploads'], 'suites': ['once']},
+  'restore': {'run': [files('restore_test.py'), 'Workers', 'Billing'], 'suites': ['more']},
+  'wrong_clock': {'run': [files('wrong_clock_test.py')], 'suites': ['more']},
+}
