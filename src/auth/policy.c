@@ -356,25 +356,6 @@ bool policy_is_empty(const struct policy *policy)
 	return policy->n == 0;
 }
 
-static bool names_certificates(struct conditions list)
-{
-	for (const struct condition *c = list.at; list.n > 0; c++, list.n--)
-		for (size_t i = 0; c->attribute == ATTR_METHOD && i < c->values.n; i++)
-			if (slice_eq_str(c->values.at[i], auth_method_name(AUTH_CERTIFICATE)))
-				return true;
-	return false;
-}
-
-bool policy_concerns_workers(const struct policy *policy)
-{
-	for (size_t i = 0; i < policy->n; i++)
-		if (policy->rules[i].actions >> ACTION_WORKER_CALL & 1 ||
-		    names_certificates(policy->rules[i].when) ||
-		    names_certificates(policy->rules[i].require))
-			return true;
-	return false;
-}
-
 /* ---- evaluation ------------------------------------------------------------------------- */
 
 struct evaluation {

@@ -54,9 +54,6 @@ bool policy_parse(const json_t *json, struct arena *mem, const struct policy **o
 /* True if the policy has no rules. */
 bool policy_is_empty(const struct policy *policy);
 
-/* True if a rule names the action of workers, or the method `certificate`. */
-bool policy_concerns_workers(const struct policy *policy);
-
 /* NULL if the policy allows the request, else the reason, in `mem`.  `roles` are all that the
  * caller holds for the owner. */
 const char *policy_denies(const struct policy *policy, const struct principal *who, unsigned roles,

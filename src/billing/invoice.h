@@ -72,10 +72,9 @@ struct payment_request { /* the invoice as its provider has it */
 	int64_t chain, first_block;
 	const char *from, *to, *token, *units, *transaction;
 	struct evm_position {
-		int64_t next, nonce; /* only for servers of release 430903fe */
-		int64_t end;         /* the newest block when the invoice was voided */
-		int64_t places;      /* of the token */
-		bool watched;        /* the chain's scan looks for its payments */
+		int64_t end;    /* the newest block when the invoice was voided */
+		int64_t places; /* of the token */
+		bool watched;   /* the chain's scan looks for its payments */
 	} scan;
 };
 

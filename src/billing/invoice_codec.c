@@ -76,8 +76,6 @@ static const struct field event_fields[] = {
 
 #define RECORD struct evm_position
 static const struct field scan_fields[] = {
-	FIELD("next", field_int, next, NULL),
-	FIELD("nonce", field_int, nonce, NULL),
 	FIELD("end", field_int, end, NULL),
 	FIELD("places", field_int, places, NULL, .max = 30),
 	FIELD("watched", field_flag, watched, NULL),

@@ -385,7 +385,7 @@ static bool pay(struct invoice *inv, const struct manual_entry *e, int64_t now_u
 					      .at_us = now_us,
 					      .reference = e->reference },
 			    mem);
-	if (e->for_provider && inv->provider == PROVIDER_STRIPE)
+	if (inv->provider == PROVIDER_STRIPE)
 		inv->payments[inv->n_payments - 1].tag = tag_of_last(inv, now_us, mem);
 	return true;
 }

@@ -54,7 +54,6 @@ struct manual_entry {
 	const char *amount, *reference; /* of a payment; "": what is owed, and none */
 	int64_t date;                   /* 0: today */
 	int64_t payment;                /* the id to undo; 0: the write-off, or else the last */
-	bool for_provider;              /* a payment is tagged, so that Stripe is told of it */
 	bool by_provider;               /* it has happened there, and cannot be refused */
 };
 

@@ -120,8 +120,7 @@ static int64_t default_decimals(const struct price_history *h, const struct pric
 	return slice_eq_str(price->provider, "stripe") && at_stripe < iso ? at_stripe : iso;
 }
 
-bool price_history_add(struct price_history *h, json_t *version, bool upgraded, struct arena *mem,
-		       struct err *err)
+bool price_history_add(struct price_history *h, json_t *version, struct arena *mem, struct err *err)
 {
 	struct price price = { .currency = json_slice(json_object_get(version, "currency")),
 			       .provider = json_slice(json_object_get(version, "provider")) };
@@ -130,7 +129,7 @@ bool price_history_add(struct price_history *h, json_t *version, bool upgraded, 
 		json_object_set_new(version, "decimals", json_integer(default_decimals(h, &price)));
 	if (!price_read(version, &price, err))
 		return false;
-	if (upgraded && h->undated < 0)
+	if (h->undated < 0)
 		h->undated = (int64_t)h->n;
 	h->versions = arena_grow(mem, h->versions, h->n, &(size_t){ h->n }, sizeof(json_t *));
 	h->versions[h->n++] = version;

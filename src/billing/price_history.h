@@ -37,10 +37,9 @@ int64_t price_history_first_day(const struct price_history *history);
 /* A version as it was set; NULL if it does not exist or was removed. */
 json_t *price_history_version(const struct price_history *history, size_t number);
 
-/* Validates and appends a version, after giving it decimals if it has none.  `upgraded` is false while
- * servers of release 430903fe may read the document. */
-bool price_history_add(struct price_history *history, json_t *version, bool upgraded,
-		       struct arena *mem, struct err *err) MUST_CHECK;
+/* Validates and appends a version, after giving it decimals if it has none. */
+bool price_history_add(struct price_history *history, json_t *version, struct arena *mem,
+		       struct err *err) MUST_CHECK;
 
 /* Removes a version; its number stays taken. */
 bool price_history_remove(struct price_history *history, size_t number, struct arena *mem,

@@ -156,15 +156,15 @@ static void the_effective_date_decides_from_the_upgrade_on(void **state UNUSED)
 	struct err err;
 
 	assert_true(price_history_decode(doc, mem, &history, &err));
-	assert_true(price_history_add(&history, earlier, true, mem, &err));
-	assert_true(price_history_add(&history, yen, true, mem, &err));
+	assert_true(price_history_add(&history, earlier, mem, &err));
+	assert_true(price_history_add(&history, yen, mem, &err));
 	assert_int_equal(json_integer_value(json_object_get(yen, "decimals")), 0);
 	for (size_t i = 0; i < ARRAY_LEN(expected); i++)
 		assert_int_equal(price_history_at(&history, (int64_t)expected[i][0], 30),
 				 expected[i][1]);
 	assert_true(price_history_remove(&history, 1, mem, &err));
 	assert_int_equal(price_history_at(&history, 30, 30), 2);
-	assert_false(price_history_add(&history, midway, true, mem, &err));
+	assert_false(price_history_add(&history, midway, mem, &err));
 }
 
 int main(void)

@@ -113,7 +113,8 @@ bool leases_take(struct pinfold_state *s, struct pinfold_call *call)
 		return false;
 	s->numbered_at = clock_wall_us(&s->clock);
 	store_set_instance(s->store, s->instance.no);
-	return role_thread_start(&thread, &s->renewer, &call->err);
+	return store_scylla_check_version(s->backend, &call->err) &&
+	       role_thread_start(&thread, &s->renewer, &call->err);
 }
 
 void leases_release(struct pinfold_state *s)

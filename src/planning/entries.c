@@ -6,7 +6,6 @@
 #include "reconcile/unexplained.h"
 #include "service/billing/accounts.h"
 #include "service/lost_found.h"
-#include "store/upgrade_state.h"
 
 #define LOG_PAUSE_US US_PER_MIN
 
@@ -23,20 +22,16 @@ static bool read_owner(struct entry_keeper *k, struct arena *mem, struct err *er
 	k->ttl_us = owner->ttl_us;
 	k->ttl_set_at = owner->updated_at;
 	k->knows_owner = true;
-	k->has_account = false;
+	k->has_owner = row != NULL;
 	return true;
 }
 
-/* Servers of the previous release take the owner for a tenant, so its exemption is stored. */
-static bool open_account(struct entry_keeper *k, struct err *err)
+/* Lists the owner of the entries among the owners. */
+static bool enter_owner(struct entry_keeper *k, struct err *err)
 {
-	CLEANUP(json_decref) json_t *changes = NULL;
-
-	if (k->has_account || !store_upgrade_finished(k->docs.store))
-		return true;
-	changes = json_pack("{sb}", "exempt", true);
-	k->has_account = accounts_change(&k->docs, SLICE_LIT(LOST_FOUND), changes, err);
-	return k->has_account;
+	if (!k->has_owner)
+		k->has_owner = accounts_enter_owner(&k->docs, SLICE_LIT(LOST_FOUND), err);
+	return k->has_owner;
 }
 
 static void log_find(struct entry_keeper *k)
@@ -204,7 +199,7 @@ bool entries_amend(struct entry_keeper *k, const struct entries_view *v, bool dr
 		add_overdue(v, overdue, &finds);
 	if (finds.n == 0)
 		return true;
-	if (!read_owner(k, a->mem, err) || (!dry_run && !open_account(k, err)))
+	if (!read_owner(k, a->mem, err) || (!dry_run && !enter_owner(k, err)))
 		return false;
 	if (!dry_run && !overdue)
 		log_find(k);

@@ -12,9 +12,9 @@
 
 struct entry_keeper { /* of one replanner; zero but for `docs` at first */
 	struct documents docs;
-	bool knows_owner; /* clear it to have the next two read again */
+	bool knows_owner; /* clear it to have the next three read again */
 	int64_t ttl_us, ttl_set_at;
-	bool has_account;
+	bool has_owner;
 	int64_t log_at; /* mono; the next log line */
 };
 

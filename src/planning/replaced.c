@@ -28,14 +28,6 @@ static bool awaits_mark(const struct amendments *a, const struct wanted_request 
 	return is_undecided(a, w->request) && w->wanted && !request_is_kept(w->request);
 }
 
-bool replaced_awaits_mark(const struct amendments *a)
-{
-	for (size_t i = 0; i < a->n_requests; i++)
-		if (awaits_mark(a, &a->requests[i]))
-			return true;
-	return false;
-}
-
 static void mark(struct amendments *a, size_t i, enum retention retention)
 {
 	const struct fact *end = a->requests[i].request->end;
@@ -48,12 +40,12 @@ static void mark(struct amendments *a, size_t i, enum retention retention)
 	amendments_add(a, i, fact)->retention = retention;
 }
 
-void replaced_amend(struct amendments *a, bool may_keep)
+void replaced_amend(struct amendments *a)
 {
 	for (size_t i = 0; i < a->n_requests; i++) {
 		const struct wanted_request *w = &a->requests[i];
 
-		if (may_keep && awaits_mark(a, w))
+		if (awaits_mark(a, w))
 			mark(a, i, RETENTION_KEPT);
 		else if (is_undecided(a, w->request) && !w->wanted)
 			mark(a, i, RETENTION_RELEASED);

@@ -8,9 +8,5 @@
 
 #include "planning/amendments.h"
 
-/* Marks each replaced request as kept while it is wanted, and as released afterwards.  Without
- * `may_keep` it marks none as kept, because an older server would list its row as a pin. */
-void replaced_amend(struct amendments *a, bool may_keep);
-
-/* Whether replaced_amend() would mark a request as kept. */
-bool replaced_awaits_mark(const struct amendments *a);
+/* Marks each replaced request as kept while it is wanted, and as released afterwards. */
+void replaced_amend(struct amendments *a);

@@ -17,7 +17,6 @@
 #include "service/everywhere.h"
 #include "service/forgotten.h"
 #include "service/recovery.h"
-#include "store/upgrade_state.h"
 
 #define FORGET_AHEAD 16 /* parts of the time after which facts go */
 
@@ -124,8 +123,7 @@ static void adopt_view(struct replanner *r, struct cached *entry)
 	r->n_zones = view->n_zones;
 	r->holds = view->holds;
 	r->policy.guard.least = guard_share(r->guard_least, shards_owned(&r->options.shards));
-	r->policy.reconcile.workers_poll =
-		!store_is_atomic(r->options.store) && store_schema_6_is_gone(r->options.store);
+	r->policy.reconcile.workers_poll = !store_is_atomic(r->options.store);
 	r->entries.knows_owner = false;
 }
 
@@ -210,7 +208,7 @@ static bool amend(struct replanner *r, struct picture *p, struct amendments a, i
 	a.n_requests = p->n_requests;
 	end_expired(&a, holds_expiry_time(&r->holds, now_us));
 	p->expired = a.n_facts > 0;
-	replaced_amend(&a, replaced_awaits_mark(&a) && store_schema_6_is_gone(r->options.store));
+	replaced_amend(&a);
 	if (!entries_amend(&r->entries, &view, dry_run, &a, err))
 		return false;
 	p->requests = a.requests;

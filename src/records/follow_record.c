@@ -132,8 +132,7 @@ static json_t *write_ask(const struct field_context *c, const struct field *f UN
 	json_t *object = json_object();
 	struct field room[2];
 
-	if (ask.given &
-	    SETTING_GATEWAY) /* earlier releases know it only as a key of the metadata */
+	if (ask.given & SETTING_GATEWAY) /* it is stored as a key of the metadata */
 		ask.given = (ask.given & ~(unsigned)SETTING_GATEWAY) | SETTING_META;
 	fields_write(c, ask_fields, &ask, object);
 	FOR_EACH_SETTING (s, SETTINGS_ALL) {

@@ -6,8 +6,6 @@
 #include "model/version.h"
 
 #define LEASE_PREFIX "instance/"
-#define HOLDER_MARK  "r5-" /* earlier releases have "r4-", "r3-" or only hex digits */
-#define LEASES_PAGE  1000
 
 static bool lease(struct store *store, const struct instance *instance, int64_t for_us, bool *held,
 		  uint64_t *epoch, struct err *err)
@@ -23,8 +21,8 @@ bool instance_take(struct store *store, struct rand *rand, struct instance *out,
 {
 	bool held;
 
-	snprintf(out->holder, sizeof(out->holder), HOLDER_MARK "%013" PRIx64 "%016" PRIx64,
-		 rand_u64(rand) >> 12, rand_u64(rand));
+	snprintf(out->holder, sizeof(out->holder), "%016" PRIx64 "%016" PRIx64, rand_u64(rand),
+		 rand_u64(rand));
 	for (out->no = 0; out->no <= INSTANCE_MAX; out->no++) {
 		if (!lease(store, out, INSTANCE_LEASE_US, &held, &out->epoch, err))
 			return false;
@@ -54,24 +52,4 @@ bool instance_give_back(struct store *store, const struct instance *instance, st
 	bool held;
 
 	return lease(store, instance, 0, &held, &epoch, err);
-}
-
-bool instance_earlier_release_runs(struct store *store, int64_t now_us, bool *out, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const void **rows, *after = NULL;
-	size_t n;
-
-	*out = false;
-	do {
-		if (!store_rows(store, TABLE_LEASES, after, LEASES_PAGE, mem, &rows, &n, err))
-			return false;
-		for (size_t i = 0; i < n; i++) {
-			const struct lease *row = after = rows[i];
-
-			*out |= slice_starts_with(row->name, LEASE_PREFIX) && row->until > now_us &&
-				!slice_starts_with(row->holder, HOLDER_MARK);
-		}
-	} while (n == LEASES_PAGE && !*out);
-	return true;
 }

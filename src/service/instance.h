@@ -19,7 +19,7 @@
 
 struct instance {
 	unsigned no;     /* for store_options.instance */
-	char holder[33]; /* a mark of the release, and random hex digits */
+	char holder[33]; /* random hex digits */
 	uint64_t epoch;  /* of the lease */
 };
 
@@ -36,8 +36,3 @@ bool instance_renew(struct store *store, const struct instance *instance, bool *
 /* Another may have it at once. */
 bool instance_give_back(struct store *store, const struct instance *instance,
 			struct err *err) MUST_CHECK;
-
-/* Whether a process of the previous release holds a number now.  An idle standby holds none, so use
- * store_upgrade_finished() to decide what may be stored. */
-bool instance_earlier_release_runs(struct store *store, int64_t now_us, bool *out,
-				   struct err *err) MUST_CHECK;

@@ -8,7 +8,6 @@ service = declare_dependency(
     'access/oidc.c',
     'access/opa.c',
     'access/policies.c',
-    'access/policy_durations.c',
     'access/revocations.c',
     'access/second_factor.c',
     'access/sessions.c',

@@ -11,7 +11,6 @@
 #include "store/change.h"
 #include "store/damage_index.h"
 #include "store/shares.h"
-#include "store/upgrade_state.h"
 #include "store/usage_writes.h"
 
 /* The parts of a change that have a version, and the highest of those.  A creation has none:
@@ -79,7 +78,7 @@ static bool left_undone(const struct changing *c, const struct target *t)
 
 		if (row->due_at > c->now_us)
 			continue;
-		if (row->cause != WAKE_RECHECK || !store_schema_6_is_gone(c->store))
+		if (row->cause != WAKE_RECHECK)
 			return true;
 	}
 	return (t->owed && !t->memo) || is_doubted(c, t);
@@ -225,8 +224,7 @@ static bool catch_up(struct changing *c, struct target *t, const struct cid_view
 		d.version = t->top;
 		d.anew = true;
 		d.may_be_listed = damage_may_be_listed(&t->view) || damage_may_be_listed(&is);
-		d.keeps_shares =
-			is_ended_twice(&t->change, &is) && store_schema_6_is_gone(c->store);
+		d.keeps_shares = is_ended_twice(&t->change, &is);
 		if (!claims_recent(c->store, c->mem, &c->claims, err) ||
 		    !read_stored(c, &d, 1, err))
 			return false;
@@ -381,11 +379,8 @@ static bool write_changes(struct changing *c, struct target **changed, size_t n,
 	n = n_now;
 	if (all_new)
 		return derive(c, changed, n, truth, err);
-	if (!write_all(c->store, truth, err) || !write_all(c->store, ends, err) ||
-	    !verify(c, changed, &n, err) || !derive(c, changed, n, &nothing, err))
-		return false;
-	/* A server of the previous release relies on other writers reading last. */
-	return store_upgrade_finished(c->store) || verify(c, changed, &n, err);
+	return write_all(c->store, truth, err) && write_all(c->store, ends, err) &&
+	       verify(c, changed, &n, err) && derive(c, changed, n, &nothing, err);
 }
 
 /* A CID without records has no copies either, unless it is a stray.  Its planner finds those. */

@@ -3,7 +3,6 @@
 
 #include "store/change.h"
 #include "store/damage_index.h"
-#include "store/upgrade_state.h"
 
 #define MEMO_TEXT_MAX 4096 /* bytes */
 #define UNPLANNED_US \
@@ -53,12 +52,6 @@ void store_hurry_deferred(struct store *store, uint32_t peer_no)
 {
 	if (store->memos)
 		memos_hurry(store->memos, peer_no);
-}
-
-/* Servers of the previous release neither allow for deferred rows nor raise the floor with a record. */
-static bool remembers(struct store *store)
-{
-	return store->remembers && store_upgrade_finished(store);
 }
 
 static size_t memos_max(const struct store *store)
@@ -114,7 +107,7 @@ const struct deferral *memo_deferral(struct changing *c, const struct target *t,
 {
 	struct deferral *deferral;
 
-	if (!remembers(c->store))
+	if (!c->store->remembers)
 		return NULL;
 	deferral = arena_new_of(c->mem, struct deferral);
 	deferral->owed = t->owed;
@@ -181,7 +174,7 @@ static bool planner_follows(const struct changing *c, const struct target *t)
 		return false;
 	if (c->store->unplanned_shards >> bucket_shard(t->bucket) & 1)
 		return false;
-	return remembers(c->store) && is_small(&t->after) &&
+	return c->store->remembers && is_small(&t->after) &&
 	       memos_count(c->store->memos) < memos_max(c->store) / 2;
 }
 

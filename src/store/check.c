@@ -8,7 +8,6 @@
 #include "store/change.h"
 #include "store/damage_index.h"
 #include "store/shares.h"
-#include "store/upgrade_state.h"
 #include "store/usage_writes.h"
 
 /* ---- the rows of one CID ---------------------------------------------------------------- */
@@ -181,8 +180,7 @@ static bool is_being_ended(const struct mending *m, const struct request *r)
 {
 	if (!r->end || store_serial(m->store))
 		return false;
-	return (int64_t)r->end->rev > m->now.now_us - TOTALS_WRITE_US &&
-	       store_schema_6_is_gone(m->store);
+	return (int64_t)r->end->rev > m->now.now_us - TOTALS_WRITE_US;
 }
 
 static void mend_request(struct mending *m, const struct request *r, const struct owner_pin *was)

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "store/handle.h"
-#include "store/upgrade_state.h"
 
 #define RELIST_US US_PER_H /* retention may have removed a week that a wrong clock wrote to */
 
@@ -48,7 +47,7 @@ bool event_weeks_place(struct store *store, struct event_row *row, struct arena 
 	const struct event_row entry = { EVENT_WEEKS_INDEX, row->shard,
 					 .at = row->at - row->at % WEEK_US };
 
-	if (!event_weeks_apply(store, row->stream) || !store_upgrade_finished(store))
+	if (!event_weeks_apply(store, row->stream))
 		return true;
 	row->stream = event_week_stream(row->at, mem);
 	return is_listed(store, &entry) || list_week(store, &entry, err);

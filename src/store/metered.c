@@ -313,11 +313,6 @@ static void metered_shard_queues(struct store_backend *b, const uint8_t key[SIPH
 	of(b)->inner->ops->shard_queues(of(b)->inner, key);
 }
 
-static bool metered_upgrade_finished(struct store_backend *b, enum upgrade upgrade)
-{
-	return of(b)->inner->ops->upgrade_finished(of(b)->inner, upgrade);
-}
-
 static bool metered_expect_pins(struct store_backend *b, struct slice owner, uint64_t pins,
 				struct owner_stripes *out, struct err *err)
 {
@@ -371,7 +366,6 @@ struct store_backend *store_metered(struct store_backend *inner, struct metrics 
 		.shard_queues = inner->ops->shard_queues ? metered_shard_queues : NULL,
 		.expect_pins = inner->ops->expect_pins ? metered_expect_pins : NULL,
 		.deny_list_used = inner->ops->deny_list_used ? metered_deny_list_used : NULL,
-		.upgrade_finished = inner->ops->upgrade_finished ? metered_upgrade_finished : NULL,
 		.write = metered_write,
 		.read = metered_read,
 		.order = inner->ops->order,

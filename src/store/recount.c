@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "model/time_text.h"
 #include "store/shares.h"
-#include "store/upgrade_state.h"
 
 #define COUNTS_MAX     8 /* that are disturbed */
 #define JOURNAL_PAGE   1024
@@ -377,12 +376,9 @@ static bool end_count(struct recount *r, size_t *wrong, struct err *err)
 	return true;
 }
 
-/* Servers of CQL schema 6 know nothing of claims. */
 static bool may_claim(const struct recount *r)
 {
-	if (store_serial(r->store) || r->store->options.looks)
-		return false;
-	return store_schema_6_is_gone(r->store);
+	return !store_serial(r->store) && !r->store->options.looks;
 }
 
 /* Under a claim, the totals are moved by a slow writer or one whose clock is behind. */

@@ -4,7 +4,6 @@
 
 #include "store/document_kinds.h"
 #include "store/handle.h"
-#include "store/upgrade_state.h"
 
 #define JOB SLICE_LIT("recount")
 
@@ -142,7 +141,7 @@ bool recount_mark(struct store *store, const struct slice *owners, size_t n, str
 	struct row_wanted *stored = arena_new_array(mem, struct row_wanted, n);
 	bool first;
 
-	if (n == 0 || store_serial(store) || !store_schema_6_is_gone(store))
+	if (n == 0 || store_serial(store))
 		return true;
 	for (size_t i = 0; i < n; i++) {
 		marks[i] = mark_of(owners[i]);

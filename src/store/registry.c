@@ -4,7 +4,6 @@
 #include <assert.h>
 
 #include "store/handle.h"
-#include "store/upgrade_state.h"
 
 #define PEERS_US      (5 * US_PER_S)  /* other instances' changes are seen after so long */
 #define KEPT_PEERS_US (60 * US_PER_S) /* are used for so long while their refresh fails */
@@ -490,24 +489,6 @@ bool store_usage(struct store *store, struct slice owner, struct owner_usage *ou
 	}
 	*out = usage;
 	return true;
-}
-
-bool store_upgrade_finished(struct store *store)
-{
-	return !store->ops->upgrade_finished ||
-	       store->ops->upgrade_finished(store->backend, UPGRADE_FROM_SCHEMA_5);
-}
-
-bool store_schema_6_is_gone(struct store *store)
-{
-	return !store->ops->upgrade_finished ||
-	       store->ops->upgrade_finished(store->backend, UPGRADE_FROM_SCHEMA_6);
-}
-
-bool store_schema_7_is_gone(struct store *store)
-{
-	return !store->ops->upgrade_finished ||
-	       store->ops->upgrade_finished(store->backend, UPGRADE_FROM_SCHEMA_7);
 }
 
 bool store_expect_pins(struct store *store, struct slice owner, uint64_t pins,

@@ -78,13 +78,6 @@ struct store_reading { /* one of several */
 	void *ctx;
 };
 
-enum upgrade { /* from what a cluster is upgraded */
-	       UPGRADE_FROM_SCHEMA_5,
-	       UPGRADE_FROM_SCHEMA_6,
-	       UPGRADE_FROM_SCHEMA_7,
-	       UPGRADES,
-};
-
 struct store_ops {
 	const char *name;
 
@@ -111,9 +104,6 @@ struct store_ops {
 
 	/* As store_deny_list_used().  NULL: it cannot tell without a read. */
 	bool (*deny_list_used)(struct store_backend *b, bool *used, struct err *err);
-
-	/* As the functions of upgrade_state.h.  NULL: no other process shares the store. */
-	bool (*upgrade_finished)(struct store_backend *b, enum upgrade upgrade);
 
 	/* All or nothing where lock is there and nothing is shared; else each by itself and in any
 	 * order: after a failure any of them may be there. */

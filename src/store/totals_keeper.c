@@ -2,7 +2,6 @@
 
 #include "base/alloc.h"
 #include "store/recount.h"
-#include "store/upgrade_state.h"
 
 #define PAGE_PINS   2048
 #define PAGE_MARKS  1024
@@ -95,8 +94,6 @@ static bool poll_marks(struct totals_keeper *keeper, uint64_t shards, struct err
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct recount_claims claims;
 
-	if (!store_schema_6_is_gone(keeper->store))
-		return true;
 	if (!claims_read(keeper->store, mem, &claims, err))
 		return false;
 	keeper->saw_claims = claims.n > 0;

@@ -8,14 +8,12 @@
 #include "cli/progress.h"
 #include "model/pin.h"
 #include "server/scylla/cluster_cql.h"
-#include "service/instance.h"
 #include "store/scylla/advice.h"
 #include "store/scylla/grants.h"
 #include "store/scylla/loading.h"
 #include "store/scylla/tables.h"
 #include "store/scylla/tombstone_gc.h"
 #include "store/scylla/upgrade.h"
-#include "store/upgrade_state.h"
 #include "json/json_writer.h"
 
 static enum exit_code schema_failed(struct err *err)
@@ -39,18 +37,6 @@ enum exit_code cmd_schema_print(struct invocation *in)
 		     strcmp(which, "scylla") == 0, &out);
 	printf("%.*s", SLICE_FMT(buf_slice(&out)));
 	return EXIT_DONE;
-}
-
-static bool report_pending(struct cql *db, const char *keyspace, struct err *err)
-{
-	bool finished;
-
-	if (!tables_finished(db, keyspace, TABLES_FINISHED, &finished, err))
-		return false;
-	if (!finished)
-		fputs("servers of the previous release may still use it; " UPGRADE_PENDING "\n",
-		      stderr);
-	return true;
 }
 
 enum exit_code cmd_schema_status(struct invocation *in)
@@ -84,18 +70,12 @@ enum exit_code cmd_schema_status(struct invocation *in)
 		printf("%.*s\n", SLICE_FMT(buf_slice(&out)));
 	else if (version == 0)
 		printf("keyspace %s has no tables yet\n", keyspace);
-	else if (usable && version != tables_newest)
-		printf("keyspace %s has schema version %" PRIi64
-		       ", which is compatible with version %d of this Pinfold\n",
-		       keyspace, version, tables_newest);
 	else if (!usable && version > TABLES_OLDEST)
 		printf("%s\n", err.text);
 	else
 		printf("keyspace %s has schema version %" PRIi64
 		       "; this Pinfold requires version %d\n",
 		       keyspace, version, tables_newest);
-	if (usable && !is_given(in, "json") && !report_pending(db, keyspace, &err))
-		return schema_failed(&err);
 	if (usable)
 		advice_log(db, keyspace);
 	return usable ? EXIT_DONE : EXIT_FAILED;
@@ -109,7 +89,7 @@ static enum exit_code print_version(struct cql *db, const char *keyspace)
 	if (!tables_version(db, keyspace, &version, &err))
 		return schema_failed(&err);
 	fprintf(stderr, "keyspace %s has schema version %" PRIi64 "\n", keyspace, version);
-	return report_pending(db, keyspace, &err) ? EXIT_DONE : schema_failed(&err);
+	return EXIT_DONE;
 }
 
 static bool adjust_tombstone_gc(struct cql *db, const char *keyspace, struct err *err)
@@ -181,31 +161,6 @@ static bool upgrade(struct invocation *in, struct cql *db, const struct config *
 	return ok;
 }
 
-static bool check_no_old_process(struct offline *o, struct err *err)
-{
-	bool runs;
-
-	return instance_earlier_release_runs(o->store, clock_wall_us(&o->clock), &runs, err) &&
-	       (!runs ||
-		err_set(err, ERR_UNAVAILABLE,
-			"a process of the previous release is using the keyspace. Stop it and "
-			"run this again; if it was killed within the last hour, add "
-			"--assume-stopped"));
-}
-
-/* The second check reports an old process that started just before the switch. */
-static bool finish_upgrade(struct invocation *in, struct cql *db, const struct config *config,
-			   struct err *err)
-{
-	CLEANUP(offline_close) struct offline o = { .cluster = config };
-	const char *keyspace = config->store.scylla.keyspace;
-
-	if (is_given(in, "assume-stopped"))
-		return tables_finish(db, keyspace, err);
-	return offline_open(NULL, OFFLINE_CHANGE, &o, err) && check_no_old_process(&o, err) &&
-	       tables_finish(db, keyspace, err) && check_no_old_process(&o, err);
-}
-
 enum exit_code cmd_schema_upgrade(struct invocation *in)
 {
 	CLEANUP(cql_close) struct cql *db = NULL;
@@ -218,7 +173,6 @@ enum exit_code cmd_schema_upgrade(struct invocation *in)
 	if (code)
 		return code;
 	if (!upgrade(in, db, &config, &err) ||
-	    (is_given(in, "finish") && !finish_upgrade(in, db, &config, &err)) ||
 	    !upgrade_old_tables(db, config.store.scylla.keyspace, drop, &old, &err))
 		return schema_failed(&err);
 	if (drop)

@@ -7,7 +7,6 @@
 #include "service/billing/prices.h"
 #include "service/billing/rollups.h"
 #include "service/recovery.h"
-#include "store/upgrade_state.h"
 
 #define STEP_US (10 * US_PER_MIN)
 #define PAGE    1000
@@ -291,9 +290,8 @@ bool calculator_step(const struct billing_role *role, int64_t *wait_us, struct e
 	    !prices_list(&role->docs, &prices, err))
 		return false;
 	run.priced = json_object_size(prices) > 0;
-	if (run.priced && store_upgrade_finished(role->docs.store) &&
-	    !documents_edit(&role->docs, metering_name(), date_prices,
-			    &(int64_t){ usage_today(&role->docs) }, err))
+	if (run.priced && !documents_edit(&role->docs, metering_name(), date_prices,
+					  &(int64_t){ usage_today(&role->docs) }, err))
 		return false;
 	if (run.priced && !prices_record_fill(&role->docs, &recorded, err))
 		return false;

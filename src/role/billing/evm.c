@@ -61,8 +61,7 @@ static bool send_request(struct provider_call *c, struct err *err)
 		return err_set(err, ERR_INVALID, "the invoice's total is too large for the token");
 	r->id = c->invoice->id;
 	r->units = decimal_text(units, 0, c->mem);
-	r->first_block = r->scan.next = may_be_paid_already(c, &scan) ? scan.floor : head + 1;
-	r->scan.nonce = -1;
+	r->first_block = may_be_paid_already(c, &scan) ? scan.floor : head + 1;
 	r->url = *r->token ? arena_printf(c->mem,
 					  "ethereum:%s@%" PRId64 "/transfer?address=%s&uint256=%s",
 					  r->token, r->chain, r->to, r->units)

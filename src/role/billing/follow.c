@@ -4,7 +4,6 @@
 #include "service/billing/accounts.h"
 #include "service/billing/credits.h"
 #include "service/billing/serials.h"
-#include "store/upgrade_state.h"
 
 struct provider_call follow_blank_call(const struct billing_role *role, struct arena *mem)
 {
@@ -19,11 +18,10 @@ static bool observe(const void *report, struct invoice *invoice, int64_t now_us,
 	return true;
 }
 
-/* Earlier servers would bill the amount of such a credit note again. */
 static bool cover_refund(const struct documents *docs, const struct invoice *invoice,
 			 struct err *err)
 {
-	if (!invoice || invoice->standing.given_back == 0 || !store_schema_6_is_gone(docs->store))
+	if (!invoice || invoice->standing.given_back == 0)
 		return true;
 	return credits_cover_refund(docs, invoice_ref_of(invoice), err);
 }

@@ -16,7 +16,6 @@
 #include "role/billing/stripe_money.h"
 #include "service/billing/accounts.h"
 #include "service/billing/serials.h"
-#include "store/upgrade_state.h"
 
 static const char *money_text(const struct provider_call *c, __int128 amount)
 {
@@ -76,8 +75,7 @@ static bool is_deferred(const json_t *theirs)
 	       carried > doc_int(theirs, "starting_balance");
 }
 
-/* Stripe cannot reopen an uncollectible invoice, so after an undo that status only means payable.  A
- * server of release 430903fe would void an invoice that is written off. */
+/* Stripe cannot reopen an uncollectible invoice, so after an undo that status only means payable. */
 static bool counts_as_open(const struct provider_call *c, const json_t *theirs)
 {
 	const struct invoice *inv = c->invoice;
@@ -87,7 +85,7 @@ static bool counts_as_open(const struct provider_call *c, const json_t *theirs)
 	for (size_t i = 0; i < inv->n_history && !inv->written_off; i++)
 		if (strcmp(inv->history[i].state, invoice_status_name(INVOICE_WRITTEN_OFF)) == 0)
 			return true;
-	return !inv->written_off && !store_upgrade_finished(c->docs->store);
+	return false;
 }
 
 static bool take_result(struct provider_call *c, const json_t *theirs, struct err *err)

@@ -4,18 +4,11 @@
 #include <stdlib.h>
 
 #include "billing/credit_note.h"
-#include "store/upgrade_state.h"
 
 #define TAG         "pinfold_id" /* in the metadata */
 #define SERIAL      "pinfold_serial"
 #define CORRECTION  "pinfold_correction"
 #define TAG_OF_REST "rest" /* of the credit note that ends a collection */
-
-/* Servers of CQL schema 6 take a paid invoice for paid in full, and would count these amounts twice. */
-static bool follows_amounts(const struct provider_call *c)
-{
-	return store_schema_6_is_gone(c->docs->store);
-}
 
 static int64_t day_of(const struct provider_call *c, const json_t *object, const char *name)
 {
@@ -221,9 +214,8 @@ bool stripe_read_money(struct provider_call *c, const json_t *theirs, struct str
 	const struct invoice *inv = c->invoice;
 	const bool is_paid = doc_is(theirs, "status", "paid"),
 		   is_void = doc_is(theirs, "status", "void");
-	const __int128 asked = c->report.request.asked > 0 ? c->report.request.asked : inv->total;
 	/* What was due and is not in `amount_paid` was marked as paid outside Stripe. */
-	const __int128 due = follows_amounts(c) ? stripe_amount(inv, theirs, "amount_due") : asked;
+	const __int128 due = stripe_amount(inv, theirs, "amount_due");
 	const __int128 paid = stripe_amount(inv, theirs, "amount_paid");
 	struct provider_report *r = &c->report;
 	struct payments payments = { 0 };
@@ -238,8 +230,6 @@ bool stripe_read_money(struct provider_call *c, const json_t *theirs, struct str
 		r->received = payments.collected;
 	r->received_on = payments.last_day ? payments.last_day : paid_on(c, theirs);
 	r->refunded = payments.refunded;
-	if (!follows_amounts(c))
-		return true;
 	if (!read_notes(c, theirs, &notes, err))
 		return false;
 	r->is_final = is_paid && !r->settled_elsewhere;
@@ -417,7 +407,7 @@ bool stripe_send_money(struct provider_call *c, json_t **theirs, struct err *err
 	struct notes known = { 0 };
 	bool ok = true;
 
-	if (c->read_only || !follows_amounts(c))
+	if (c->read_only)
 		return true;
 	if (!is_payable(*theirs) && !doc_is(*theirs, "status", "paid"))
 		return true;

@@ -12,7 +12,6 @@
 #include "service/recovery.h"
 #include "store/derive.h"
 #include "store/totals_keeper.h"
-#include "store/upgrade_state.h"
 
 #define RECOUNT_DELAY_US (5 * US_PER_S)
 #define KEEP_POSITION_US (5 * US_PER_S) /* a successor repeats at most so much of a sweep */
@@ -41,7 +40,7 @@ struct sweep {
 	struct sweep_work work;       /* of this step */
 	int64_t began_at;             /* mono; when this process began or resumed the sweep */
 	double began_share;           /* that was done by then */
-	bool sees_all, has_seen_all;  /* every CID, with no server of the previous release left */
+	bool sees_all, has_seen_all;  /* every CID of the current shards */
 	uint64_t imports_seen;
 	int64_t recount_at; /* mono; 0: the counts need none */
 	/* idempotency keys, after a sweep */
@@ -572,7 +571,7 @@ static bool start_sweep(struct sweep *sw, struct err *err)
 	sw->sweep_again = false;
 	sw->recount_at = sw->keep_at = 0;
 	sweep_count_begin(sw->count, sw->stop.len == 0);
-	sw->sees_all = store_upgrade_finished(sw->options.replan.store);
+	sw->sees_all = true;
 	rewind_position(sw);
 	begin_progress(sw);
 	return true;

@@ -34,7 +34,7 @@ void sweep_recount_soon(struct sweep *sw);
 void sweep_make_thorough(struct sweep *sw);
 /* A peer has come.  Repeats the part that the running sweep has passed, or starts a sweep. */
 void sweep_repeat(struct sweep *sw);
-/* Whether a sweep has seen every CID while no server of the previous release was left. */
+/* Whether a sweep has seen every CID of the current shards. */
 bool sweep_has_seen_all(const struct sweep *sw);
 
 /* `shards` is a contiguous range, or none. */

@@ -2,7 +2,6 @@
 
 #include "base/log.h"
 #include "role/webhooks/delivery.h"
-#include "store/upgrade_state.h"
 
 #define HINTS_MAX 10000 /* owners; with more, every queue is read */
 
@@ -216,8 +215,7 @@ static bool probe_each(struct search *s, const struct endpoints *list, struct er
 }
 
 /* Also forgets the endpoints that no longer exist. */
-static bool complete_index(struct courier *c, const struct endpoints *all, bool is_final,
-			   struct err *err)
+static bool complete_index(struct courier *c, const struct endpoints *all, struct err *err)
 {
 	c->scans++;
 	for (size_t i = 0; i < all->n; i++) {
@@ -233,22 +231,21 @@ static bool complete_index(struct courier *c, const struct endpoints *all, bool 
 		if (state->scan != c->scans)
 			map_remove(&c->states, state);
 	}
-	if (is_final && !c->indexed && !endpoints_index_complete(&c->docs, err))
+	if (!c->indexed && !endpoints_index_complete(&c->docs, err))
 		return false;
-	c->indexed = is_final;
+	c->indexed = true;
 	return true;
 }
 
 static bool probe_all(struct search *s, struct err *err)
 {
 	struct courier *c = s->courier;
-	const bool is_final = store_schema_6_is_gone(c->docs.store);
 	struct endpoints all;
 
 	map_free(&c->revisits);
 	if (!endpoints_list(&c->docs, s->mem, &all, err))
 		return false;
-	if (!report(c, "indexing of webhooks", "", complete_index(c, &all, is_final, err), err))
+	if (!report(c, "indexing of webhooks", "", complete_index(c, &all, err), err))
 		log_err(LOG_WARN, err, "cannot index the webhooks by owner");
 	if (!report(c, "encryption of webhook secrets", "",
 		    signing_refresh(&c->signing, all.at, all.n, err), err))

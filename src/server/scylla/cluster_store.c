@@ -23,7 +23,6 @@
 #include "store/scylla/loading.h"
 #include "store/scylla/quorum_probe.h"
 #include "store/scylla/store_scylla.h"
-#include "store/upgrade_state.h"
 
 #define SERVER  LEADER_LEASE
 #define LOOK_US US_PER_S          /* whether something is to be renewed */
@@ -357,9 +356,8 @@ static bool start(struct cluster_store *c, struct rand *rand, struct err *err)
 		return false;
 	c->renewed_at = boot_us();
 	store_set_instance(c->store, c->instance.no);
-	if (c->use.serve && !store_upgrade_finished(c->store))
-		log_warn("webhook secrets are stored in clear while release 0.2.0 may use "
-			 "this keyspace; " UPGRADE_PENDING);
+	if (!store_scylla_check_version(c->backend, err))
+		return false;
 	if (!role_thread_start(&thread, &c->thread, err) || !start_probe(c, err))
 		return false;
 	return !c->use.serve || database_watch_start(c->backend, c->config->store.scylla.keyspace,

@@ -1,8 +1,5 @@
 #include "service/access/policies.h"
 
-#include "service/access/policy_durations.h"
-#include "store/upgrade_state.h"
-
 static struct doc_name policy_name(struct slice owner)
 {
 	return (struct doc_name){ DOCUMENT_POLICY, owner, SLICE_LIT("policy") };
@@ -20,19 +17,14 @@ bool policies_get(struct access *access, struct slice owner, json_t **out, struc
 bool policies_set(struct access *access, struct slice owner, const json_t *policy, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	json_auto_t *plain = policy_with_plain_durations(policy);
 	const struct policy *compiled;
 	bool ok, found;
 
 	if (!policy_parse(policy, mem, &compiled, err))
 		return false;
-	if (policy_concerns_workers(compiled) && !store_upgrade_finished(access->docs.store))
-		return err_set(err, ERR_INVALID,
-			       "servers of the previous release cannot read a rule about "
-			       "worker:call or certificates; " UPGRADE_PENDING);
 	ok = policy_is_empty(compiled)
 		     ? documents_delete(&access->docs, policy_name(owner), &found, err)
-		     : documents_put(&access->docs, policy_name(owner), plain, 0, err);
+		     : documents_put(&access->docs, policy_name(owner), policy, 0, err);
 	cache_forget_document(access->cache, policy_name(owner));
 	return ok;
 }

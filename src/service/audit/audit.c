@@ -6,7 +6,6 @@
 #include "base/single_flight.h"
 #include "service/audit/chains.h"
 #include "service/audit/pin_events.h"
-#include "store/upgrade_state.h"
 #include "json/json_writer.h"
 
 #define FLUSH_US      US_PER_S
@@ -154,9 +153,7 @@ static bool begin_event(struct audit *audit, const struct audit_event *e, int64_
 	json_key_cstr(&w, "outcome", e->outcome);
 	if (e->who)
 		json_key_cstr(&w, "method", auth_method_name(e->who->method));
-	/* The previous release erases a key without leaving the mark that explains its absence. */
-	if (store_upgrade_finished(audit->personal.docs.store))
-		json_key_cstr(&w, "key", personal_key_name(&key, mem));
+	json_key_cstr(&w, "key", personal_key_name(&key, mem));
 	json_key_cstr(&w, "personal", personal);
 	json_end_object(&w);
 	out->chain = chains_begin(audit->chains, e->owner, buf_slice(&text), mem, &out->row);

@@ -3,7 +3,6 @@
 #include "model/lost_found.h"
 #include "service/billing/usage.h"
 #include "service/keys.h"
-#include "store/upgrade_state.h"
 
 struct doc_name account_name(struct slice owner)
 {
@@ -55,24 +54,9 @@ bool accounts_edit(const struct documents *docs, struct slice owner, account_edi
 	return true;
 }
 
-struct changing {
-	const json_t *changes;
-	bool upgraded, schema_6_is_gone;
-};
-
-static bool apply_changes(void *ctx, struct account *a, struct arena *mem, struct err *err)
+static bool apply_changes(void *changes, struct account *a, struct arena *mem, struct err *err)
 {
-	const struct changing *c = ctx;
-
-	if (!account_patch(a, c->changes, mem, err))
-		return false;
-	if (a->auto_charge && !c->schema_6_is_gone)
-		return err_set(err, ERR_INVALID,
-			       "earlier servers would not charge automatically; " UPGRADE_PENDING);
-	return c->upgraded || !(*a->tax_rate || a->start || a->end || a->exempt) ||
-	       err_set(err, ERR_INVALID,
-		       "earlier servers would ignore a tax rate, start, end or "
-		       "exemption; " UPGRADE_PENDING);
+	return account_patch(a, *(const json_t **)changes, mem, err);
 }
 
 bool accounts_change(const struct documents *docs, struct slice owner, const json_t *changes,
@@ -80,10 +64,7 @@ bool accounts_change(const struct documents *docs, struct slice owner, const jso
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
-	return accounts_edit(docs, owner, apply_changes,
-			     &(struct changing){ changes, store_upgrade_finished(docs->store),
-						 store_schema_6_is_gone(docs->store) },
-			     mem, NULL, err) &&
+	return accounts_edit(docs, owner, apply_changes, &changes, mem, NULL, err) &&
 	       accounts_enter_owner(docs, owner, err);
 }
 
@@ -274,9 +255,5 @@ bool accounts_seller(const struct documents *docs, const json_t *changes, struct
 	const struct doc_name name = { DOCUMENT_SELLER, SLICE_LIT("all"), SLICE_LIT("seller") };
 	struct seller_edit e = { changes, mem, out, err };
 
-	if (json_string_length(json_object_get(changes, "tax_rate")) > 0 &&
-	    !store_schema_6_is_gone(docs->store))
-		return err_set(err, ERR_INVALID,
-			       "earlier servers would ignore a default tax rate; " UPGRADE_PENDING);
 	return documents_edit(docs, name, edit_seller, &e, err) && e.ok;
 }

@@ -3,7 +3,6 @@
 #include "service/billing/issuing.h"
 #include "service/billing/serials.h"
 #include "service/billing/usage.h"
-#include "store/upgrade_state.h"
 
 bool credits_issue(const struct documents *docs, struct invoice_ref ref, const char *amount,
 		   struct arena *mem, struct invoice **out, struct err *err)
@@ -14,9 +13,6 @@ bool credits_issue(const struct documents *docs, struct invoice_ref ref, const c
 	struct invoice note;
 
 	*out = NULL;
-	if (*amount && !store_schema_6_is_gone(docs->store))
-		return err_set(err, ERR_INVALID,
-			       "earlier servers would bill this amount again; " UPGRADE_PENDING);
 	if (!invoices_read(docs, ref.owner, mem, &ledger, err))
 		return false;
 	if (!(inv = ledger_find(&ledger, ref.number)))
@@ -29,7 +25,7 @@ bool credits_issue(const struct documents *docs, struct invoice_ref ref, const c
 					   invoice_label(inv, mem));
 	if (!credit_note_make(&ledger, inv, &request, mem, &note, err))
 		return false;
-	note.for_provider = store_schema_6_is_gone(docs->store);
+	note.for_provider = true;
 	if (!issuing_store(docs, &note, mem, out, err))
 		return false;
 	return *out || err_set(err, ERR_UNAVAILABLE, "the month was invoiced meanwhile; retry");

@@ -1,7 +1,5 @@
 #include "service/billing/invoices.h"
 
-#include "store/upgrade_state.h"
-
 #define CHANGE_ATTEMPTS 100
 
 struct doc_name invoice_name(struct invoice_ref ref)
@@ -154,12 +152,6 @@ bool invoices_enter(const struct documents *docs, struct invoice_ref ref,
 	struct invoice_change change = { .ref = ref, .apply = apply_entry, .ctx = &entering };
 
 	entering.ledger = &change.ledger;
-	entering.entry.for_provider = store_schema_6_is_gone(docs->store);
-	if ((*entry->amount || entry->kind == ENTRY_WRITE_OFF) &&
-	    !store_upgrade_finished(docs->store))
-		return err_set(err, ERR_INVALID,
-			       "earlier servers would ignore a partial payment or a "
-			       "write-off; " UPGRADE_PENDING);
 	if (!invoices_change(docs, &change, mem, err))
 		return false;
 	*out = change.invoice;

@@ -5,7 +5,6 @@
 #include "service/billing/prices.h"
 #include "service/billing/serials.h"
 #include "service/billing/unbilled.h"
-#include "store/upgrade_state.h"
 
 static struct doc_name closed_name(struct slice owner, struct month month, struct arena *mem)
 {
@@ -121,9 +120,9 @@ bool issuing_store(const struct documents *docs, struct invoice *inv, struct are
 static bool store(const struct documents *docs, struct issuing *is, struct invoice *inv,
 		  struct arena *mem, struct err *err)
 {
-	if (inv->standing.balance < inv->total && store_upgrade_finished(docs->store))
+	if (inv->standing.balance < inv->total)
 		inv->request.asked = amount_round_up(inv->standing.balance, inv->decimals);
-	inv->for_provider = inv->kind == KIND_CREDIT_NOTE && store_schema_6_is_gone(docs->store);
+	inv->for_provider = inv->kind == KIND_CREDIT_NOTE;
 	if ((is->mode == ISSUE_NOW && !accounts_enter_owner(docs, is->owner, err)) ||
 	    !issuing_store(docs, inv, mem, &is->invoice, err))
 		return false;

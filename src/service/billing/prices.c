@@ -7,7 +7,6 @@
 #include "service/billing/balances.h"
 #include "service/traffic.h"
 #include "service/webhooks/endpoints.h"
-#include "store/upgrade_state.h"
 
 static struct doc_name price_name(struct slice name)
 {
@@ -39,7 +38,7 @@ static bool read_milestones(const struct documents *docs, struct milestones *out
 struct adding {
 	struct price_change *change;
 	int64_t day, upgraded_on;
-	bool upgraded, ok;
+	bool ok;
 	json_t *stored;
 	struct err *err;
 };
@@ -74,7 +73,7 @@ static enum doc_step add_version(void *ctx, struct doc_edit *edit)
 	a->ok = (!c->update || c->previous ||
 		 err_set(a->err, ERR_INVALID,
 			 "price not found; create it with `pinfold price set`")) &&
-		price_history_add(&history, a->stored, a->upgraded, mem, a->err);
+		price_history_add(&history, a->stored, mem, a->err);
 	c->number = history.n;
 	price_history_encode(&history, edit->body);
 	return a->ok ? DOC_PUT : DOC_KEEP;
@@ -89,7 +88,7 @@ static bool names_traffic(const json_t *version)
 
 bool prices_add(const struct documents *docs, struct price_change *c, struct err *err)
 {
-	struct adding a = { c, .upgraded = store_upgrade_finished(docs->store), .err = err };
+	struct adding a = { c, .err = err };
 	const struct slice name = doc_text(c->version, "name");
 	struct milestones milestones;
 	bool ok;
@@ -97,9 +96,6 @@ bool prices_add(const struct documents *docs, struct price_change *c, struct err
 	c->previous = NULL;
 	if (name.len == 0 || name.len > 64)
 		return err_set(err, ERR_INVALID, "name must be a text of 1 to 64 characters");
-	if (names_traffic(c->version) && !store_schema_6_is_gone(docs->store))
-		return err_set(err, ERR_INVALID,
-			       "earlier servers cannot read a price for traffic; " UPGRADE_PENDING);
 	if (!day_parse(doc_text(c->version, "effective"), "effective", &a.day, err) ||
 	    !read_milestones(docs, &milestones, err))
 		return false;
@@ -199,9 +195,6 @@ bool prices_remove(const struct documents *docs, struct slice name, size_t versi
 
 	if (!owner_valid(name)) /* not short, printable text */
 		return err_set(err, ERR_INVALID, "price not found");
-	if (version && !store_upgrade_finished(docs->store))
-		return err_set(err, ERR_INVALID,
-			       "earlier servers would still use that version; " UPGRADE_PENDING);
 	if (!read_milestones(docs, &milestones, err) || !documents_each(docs, find_user, &r, err))
 		return false;
 	r.open_month = milestones.open_month;

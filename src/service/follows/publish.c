@@ -10,7 +10,6 @@
 #include "service/pins/pin_ask.h"
 #include "service/recovery.h"
 #include "service/removal.h"
-#include "store/upgrade_state.h"
 
 static bool refuse(struct pins_result *result, enum pins_outcome outcome, const char *why)
 {
@@ -175,16 +174,6 @@ static bool create_site(struct publishing *p, struct pins_result *result, struct
 	return take_verdict(p, p->f ? SITE_CHANGED : SITE_OVERTAKEN, result);
 }
 
-static bool is_upgraded(const struct publishing *p, struct pins_result *result)
-{
-	*result = (struct pins_result){ .outcome = PINS_DONE, .why = "" };
-	if (!store_schema_7_is_gone(p->vault.docs.store))
-		refuse(result, PINS_INVALID,
-		       "servers of the previous release cannot serve a published "
-		       "name; " UPGRADE_PENDING);
-	return is_done(result);
-}
-
 static bool check_name(const struct publishing *p, const struct ipns_name *name,
 		       struct pins_result *result, struct err *err)
 {
@@ -200,7 +189,8 @@ bool publish_import_key(struct publishing *p, const struct ipns_key *key,
 	const struct ipns_name name = ipns_key_name(key);
 	struct site_key stored;
 
-	if (is_upgraded(p, result) && !check_name(p, &name, result, err))
+	*result = (struct pins_result){ .outcome = PINS_DONE, .why = "" };
+	if (!check_name(p, &name, result, err))
 		return false;
 	if (is_done(result) && !check_new_key(p, name.text, result, err))
 		return false;
@@ -277,8 +267,7 @@ bool publish_begin(struct publishing *p, struct pins_result *result, struct err 
 	const struct site_key *key;
 	struct follow *next;
 
-	if (!is_upgraded(p, result))
-		return true;
+	*result = (struct pins_result){ .outcome = PINS_DONE, .why = "" };
 	if (!reread(p, err) || !site_key_get(&p->vault.docs, &p->ref, p->mem, &key, err))
 		return false;
 	if (key && !site_key_open(&p->vault, &p->ref, &(struct ipns_key){ 0 }, err))

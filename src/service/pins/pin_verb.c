@@ -9,7 +9,6 @@
 #include "model/origin_url.h"
 #include "service/forgotten.h"
 #include "service/pins/pin_ask.h"
-#include "store/upgrade_state.h"
 #include "tracing/tracer.h"
 
 #define REMOVAL_WAIT_US (512 * US_PER_MS) /* the longest of a series of doubling pauses */
@@ -112,9 +111,6 @@ void verb_check_ask(struct verb_call *v, struct entry *e, const struct pin_ask *
 	e->asked_cid = ask->cid;
 	if (!pin_ask_check(ask, creating, v->mem, &e->item.ask, &why))
 		verb_settle(e, PINS_INVALID, arena_printf(v->mem, "%s", why.text));
-	else if (origins_urls(ask->origins, v->mem).n > 0 &&
-		 !store_schema_7_is_gone(v->pins->options.store))
-		verb_settle(e, PINS_INVALID, "a URL cannot be an origin yet; " UPGRADE_PENDING);
 	else
 		e->item.cid = e->item.ask.cid;
 }

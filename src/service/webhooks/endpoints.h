@@ -1,7 +1,7 @@
 /*
  * endpoints.h -- the URLs that receive an owner's events, or those of all owners.
  *
- * All webhooks share one scope, where earlier releases read them.  An index by owner serves the events
+ * All webhooks share one scope.  An index by owner serves the events
  * (rule R16).  Those releases do not maintain it, so it is used only once they are gone and a courier has
  * completed it.  Results are in `mem`.
  */
@@ -68,7 +68,7 @@ bool endpoints_for(const struct documents *docs, struct slice owner, struct aren
 bool endpoints_index(const struct documents *docs, const struct webhook *endpoint,
 		     struct err *err) MUST_CHECK;
 
-/* Declares that the index has every endpoint that was listed after store_schema_6_is_gone(). */
+/* Declares that the index has every endpoint. */
 bool endpoints_index_complete(const struct documents *docs, struct err *err) MUST_CHECK;
 
 /* Whether any of them receives this type of event about this owner. */

@@ -1,7 +1,6 @@
 #include "service/webhooks/signing.h"
 
 #include "service/webhooks/endpoints.h"
-#include "store/upgrade_state.h"
 
 struct secret_pair {
 	struct slice current, previous; /* empty: none, or its key was retired */
@@ -76,11 +75,7 @@ const char *signing_init(const struct signing *signing, struct webhook *endpoint
 {
 	const char *secret = webhook_secret_new(signing->rand, mem);
 
-	if (store_upgrade_finished(signing->docs.store))
-		store(signing, endpoint, (struct secret_pair){ slice_str(secret), SLICE_LIT("") },
-		      mem);
-	else
-		endpoint->secret = secret;
+	store(signing, endpoint, (struct secret_pair){ slice_str(secret), SLICE_LIT("") }, mem);
 	return secret;
 }
 
@@ -108,10 +103,6 @@ bool signing_rotate(const struct signing *signing, const char *id, int64_t previ
 			     .secret = webhook_secret_new(signing->rand, mem),
 			     .previous_until = previous_until };
 
-	if (!store_upgrade_finished(signing->docs.store))
-		return err_set(err, ERR_INVALID,
-			       "servers of the previous release cannot sign with a rotated "
-			       "secret; " UPGRADE_PENDING);
 	if (!endpoints_edit(&signing->docs, id, rewrite_secrets, &r, err))
 		return false;
 	*secret = r.found ? r.secret : NULL;
@@ -129,8 +120,6 @@ static bool is_stale(const struct signing *signing, const struct webhook *endpoi
 bool signing_refresh(const struct signing *signing, const struct webhook *endpoints, size_t n,
 		     struct err *err)
 {
-	if (!store_upgrade_finished(signing->docs.store))
-		return true;
 	for (size_t i = 0; i < n; i++)
 		if (is_stale(signing, &endpoints[i]) &&
 		    !endpoints_edit(&signing->docs, endpoints[i].id, rewrite_secrets,

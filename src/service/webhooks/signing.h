@@ -1,8 +1,8 @@
 /*
  * signing.h -- the secrets with which an endpoint's messages are signed.
  *
- * They are encrypted under the totp_key, or without one under a key from the store's pepper.  Until
- * store_upgrade_finished() they stay in clear and cannot be rotated.
+ * They are encrypted under the totp_key, or without one under a key from the store's pepper.
+ * signing_refresh() encrypts those that are stored in clear.
  */
 #pragma once
 

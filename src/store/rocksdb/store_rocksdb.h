@@ -46,7 +46,7 @@ struct store_rocksdb_options {
 };
 
 /* Of the directory.  An older one is upgraded on open (upgrade.h), a newer one is refused. */
-#define STORE_ROCKSDB_FORMAT 2
+#define STORE_ROCKSDB_FORMAT 3
 
 /* Opens the directory, for this process alone.  Errors name the path and what to do,
  * and leave every byte of the directory as it was:

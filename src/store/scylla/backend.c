@@ -102,26 +102,6 @@ bool scylla_read(struct store_backend *b, const struct store_query *q, store_row
 			       err);
 }
 
-_Static_assert(TABLES_NEW_ROWS + UPGRADES - 1 == TABLES_FINISHED, "each version has one upgrade");
-
-/* If the read fails the upgrade counts as pending, which is always safe. */
-bool scylla_upgrade_finished(struct store_backend *b, enum upgrade upgrade)
-{
-	const int version = TABLES_NEW_ROWS + (int)(upgrade - UPGRADE_FROM_SCHEMA_5);
-	struct store_scylla *s = CONTAINER_OF(b, struct store_scylla, backend);
-	bool finished = s->finished[upgrade];
-	struct err err;
-
-	if (finished || clock_mono_us(s->clock) < s->pending_until[upgrade])
-		return finished;
-	s->pending_until[upgrade] = clock_mono_us(s->clock) + US_PER_S;
-	if (!tables_finished(s->db, s->keyspace, version, &finished, &err))
-		log_err(LOG_DEBUG, &err, "cannot read whether the upgrade is finished");
-	else if (finished)
-		s->finished[upgrade] = true;
-	return s->finished[upgrade];
-}
-
 int64_t scylla_next_timestamp(struct store_scylla *s)
 {
 	int64_t now = clock_wall_us(s->clock);

@@ -33,9 +33,7 @@ struct store_scylla {
 	int64_t dated;           /* the last time-stamp that was given to a write without one */
 	_Atomic bool deny_used;  /* NOTE_DENY_LIST_USED is set */
 	_Atomic bool deny_noted; /* by this process, so a quorum has it */
-	_Atomic int64_t deny_unused_until;       /* monotonic us: until then it counts as not set */
-	_Atomic bool finished[UPGRADES];         /* as tables_finished() */
-	_Atomic int64_t pending_until[UPGRADES]; /* monotonic us: when that is read again */
+	_Atomic int64_t deny_unused_until; /* monotonic us: until then it counts as not set */
 	_Atomic uint64_t writes, bytes;
 	_Atomic int64_t database_ahead_us; /* its clock minus our monotonic one; 0: not known */
 	_Atomic int64_t database_ask_at;   /* monotonic us */
@@ -72,4 +70,3 @@ int64_t scylla_next_timestamp(struct store_scylla *s);
 bool scylla_read(struct store_backend *b, const struct store_query *q, store_row_fn *each,
 		 void *ctx, struct err *err);
 bool scylla_deny_list_used(struct store_backend *b, bool *used, struct err *err);
-bool scylla_upgrade_finished(struct store_backend *b, enum upgrade upgrade);

@@ -433,8 +433,6 @@ static bool prepare_record(struct flight *f, const struct store_write *w, struct
 		return false;
 	if (log_stripe_count(s->statements.stripes, record->stream, INT64_MAX) == 1)
 		return true;
-	if (scylla_upgrade_finished(&s->backend, UPGRADE_FROM_SCHEMA_7))
-		stripes_enable_logs(s->statements.stripes);
 	return w->kind != WRITE_DELETE || delete_copies(s, w, f->mem, err);
 }
 

@@ -5,8 +5,8 @@
  * week of the audit log has those of AUDIT_SCHEDULE, which grow with the database.  Other streams have one.
  *
  * A record is written to the stripe that its id has under the count at the record's time.  Unlike a pin,
- * it may also be stored under any smaller count: it was written before the upgrade from schema 7 was
- * finished, or dated after a step that its writer did not know.  A record that is written again can so be in
+ * it may also be stored under any smaller count: it was written under schema 7, which had one
+ * stripe, or dated after a step that its writer did not know.  A record that is written again can so be in
  * two stripes.  A larger count never gives an id a lower stripe, so the highest stripe has the newest copy.
  *
  * As a key does not determine a token, a read across all streams cannot be resumed after a key.

@@ -30,7 +30,7 @@ static void the_audit_log_has_a_stripe_for_four_nodes(void **state UNUSED)
 	assert_int_equal(log_audit_stripes(100000), AUDIT_STRIPES_MAX);
 }
 
-/* Steps and the end of the upgrade come in any order, and the record is written after each. */
+/* Steps come in any order, and the record is written after each. */
 static void every_write_is_found_and_the_last_one_first(void **state UNUSED)
 {
 	struct rand_seeded rand;
@@ -40,7 +40,6 @@ static void every_write_is_found_and_the_last_one_first(void **state UNUSED)
 		CLEANUP(stripes_free) struct stripes *stripes = stripes_new();
 		struct event_row record = { .stream = SLICE_LIT("usage/ada"),
 					    .at = 50 * US_PER_MS };
-		const uint64_t finished = rand_below(&rand.base, 8);
 		struct log_copies copies;
 		uint8_t written[8];
 
@@ -50,10 +49,7 @@ static void every_write_is_found_and_the_last_one_first(void **state UNUSED)
 
 			step.from_ms = (int64_t)rand_below(&rand.base, 100);
 			stripes_add(stripes, SLICE_LIT("ada"), step);
-			if (i == finished)
-				stripes_enable_logs(stripes);
 			written[i] = stripes_of_row(stripes, TABLE_EVENT_LOG, &record);
-			assert_true(i >= finished || written[i] == 0);
 			assert_true(i == 0 || written[i] >= written[i - 1]);
 		}
 		copies = log_copies_of(stripes, &record);

@@ -281,12 +281,8 @@ static bool read_record(struct reading_source *source, const struct store_readin
 
 		if (!reading_run(&r, err))
 			return false;
-		if (r.given == 0)
-			continue;
-		/* This copy proves that the upgrade is finished, and would hide a rewrite in stripe 0. */
-		if (copies.stripes[i] != 0)
-			stripes_enable_logs(stripes);
-		break;
+		if (r.given > 0)
+			break;
 	}
 	return true;
 }

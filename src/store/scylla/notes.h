@@ -7,8 +7,8 @@
 #include "cql/cql.h"
 
 enum note {
-	NOTE_COMPATIBLE_FROM =
-		2,               /* the oldest schema version whose programs may use the keyspace */
+	/* Always the schema version.  Programs of schemas 5 to 8 accept a newer keyspace unless this says so. */
+	NOTE_COMPATIBLE_FROM = 2,
 	NOTE_DENY_LIST_USED = 3, /* 1 once deny_list may have rows; never reset */
 	NOTE_LOADING = 5,        /* 1 while a snapshot is loaded: loading.h */
 	/* The progress of the upgrade from schema 4. */

@@ -139,8 +139,6 @@ static void spread_audit_log(struct spread *s)
 	count = log_audit_stripes(counters.nodes_up);
 	if (count <= stripes_at(s->table->stripes, AUDIT_SCHEDULE, INT64_MAX).count)
 		return;
-	if (!s->store->ops->upgrade_finished(s->store, UPGRADE_FROM_SCHEMA_7))
-		return;
 	if (!add_audit_step(s, count, &err))
 		log_err(LOG_WARN, &err, "cannot update the stripes of the audit log");
 }

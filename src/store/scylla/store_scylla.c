@@ -226,7 +226,6 @@ static const struct store_ops ops = {
 	.shard_queues = scylla_shard_queues,
 	.expect_pins = scylla_expect_pins,
 	.deny_list_used = scylla_deny_list_used,
-	.upgrade_finished = scylla_upgrade_finished,
 	.write = scylla_write,
 	.read = scylla_read,
 	.order = scylla_order,
@@ -274,7 +273,6 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		       struct err *err)
 {
 	struct store_scylla *s;
-	bool finished;
 
 	assert(store_scylla_keyspace_ok(options->keyspace));
 	s = xcalloc(1, sizeof(*s));
@@ -298,14 +296,19 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 		return grants_explain(err);
 	}
 	if ((!options->while_loading && !loading_check_unlocked(s->db, s->keyspace, err)) ||
-	    !tables_finished(s->db, s->keyspace, TABLES_NEW_ROWS, &finished, err) ||
 	    !attach(s, options, err)) {
 		scylla_close(&s->backend);
 		return grants_explain(err);
 	}
-	s->finished[UPGRADE_FROM_SCHEMA_5] = finished;
 	*out = &s->backend;
 	return true;
+}
+
+bool store_scylla_check_version(const struct store_backend *store, struct err *err)
+{
+	const struct store_scylla *s = CONTAINER_OF(store, struct store_scylla, backend);
+
+	return tables_find(s->db, s->keyspace, err);
 }
 
 bool store_scylla_data_centres(const struct store_backend *store, struct arena *mem,

@@ -47,6 +47,10 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 bool store_scylla_data_centres(const struct store_backend *store, struct arena *mem,
 			       struct slice_list *out, struct err *err) MUST_CHECK;
 
+/* Checks again that the keyspace has this program's schema version.  A process calls it once it holds
+ * its leases, because an upgrade may have run while it waited for them. */
+bool store_scylla_check_version(const struct store_backend *store, struct err *err) MUST_CHECK;
+
 /* What time it is for the node that answers: microseconds since 1970. */
 bool store_scylla_clock(const struct store_backend *store, int64_t *wall_us,
 			struct err *err) MUST_CHECK;

@@ -17,7 +17,6 @@ struct schedule {
 
 struct stripes {
 	uint8_t key[SIPHASH_KEY_LEN];
-	_Atomic bool logs_enabled;
 	pthread_mutex_t mutex; /* guards all below */
 	struct arena *mem;
 	struct schedule *schedules; /* sorted by owner */
@@ -54,11 +53,6 @@ void stripes_free(struct stripes *s)
 void stripes_set_key(struct stripes *s, const uint8_t key[SIPHASH_KEY_LEN])
 {
 	memcpy(s->key, key, sizeof(s->key));
-}
-
-void stripes_enable_logs(struct stripes *s)
-{
-	s->logs_enabled = true;
 }
 
 /* Returns NULL if the owner has no schedule; *at is then where it would be inserted. */
@@ -176,7 +170,7 @@ uint8_t stripes_of_row(struct stripes *s, enum table table, const void *row)
 	if (table == TABLE_TAGS_INDEX)
 		return stripe_of_pin(s, tag->owner, &tag->request_id);
 	if (table == TABLE_EVENT_LOG)
-		return s->logs_enabled ? log_copies_of(s, row).stripes[0] : 0;
+		return log_copies_of(s, row).stripes[0];
 	return layout_key_stripe(table, row);
 }
 

@@ -36,9 +36,6 @@ DEFINE_CLEANUP(struct stripes, stripes_free)
 /* Sets the key that gives CIDs their shard.  Call it before other threads use `s`. */
 void stripes_set_key(struct stripes *s, const uint8_t key[SIPHASH_KEY_LEN]);
 
-/* Has records of event_log written to their stripes from now on.  Servers of schema 7 read only stripe 0. */
-void stripes_enable_logs(struct stripes *s);
-
 struct stripe_step {
 	unsigned count;  /* a power of two, at most STRIPES_MAX */
 	int64_t from_ms; /* applies to request ids from this time on */

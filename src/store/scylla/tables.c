@@ -257,7 +257,7 @@ void tables_print(const char *keyspace, const char *replication, bool scylla, st
 		   "\n-- the oldest version that can use these tables, and their own\n"
 		   "UPDATE %s.schema_version SET version = %d WHERE id = %d IF version = null;\n"
 		   "UPDATE %s.schema_version SET version = %d WHERE id = 1 IF version = null;\n",
-		   keyspace, TABLES_FINISHED, NOTE_COMPATIBLE_FROM, keyspace, tables_newest);
+		   keyspace, tables_newest, NOTE_COMPATIBLE_FROM, keyspace, tables_newest);
 }
 
 /* ---- who makes them ------------------------------------------------------------------------ */
@@ -488,18 +488,8 @@ static bool make_table(struct cql *db, enum table table, const char *keyspace, s
 	return true;
 }
 
-/* An upgrade never lowers it. */
-static bool raise_compatible_from(struct cql *db, const char *keyspace, int64_t version,
-				  struct err *err)
-{
-	int64_t stored;
-
-	return note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &stored, err) &&
-	       (stored >= version || note_set(db, keyspace, NOTE_COMPATIBLE_FROM, version, err));
-}
-
-static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t holder,
-		     bool (*stop)(void), struct err *err)
+static bool make_all(struct cql *db, const char *keyspace, int64_t holder, bool (*stop)(void),
+		     struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	CLEANUP(buf_free) struct buf text = { 0 };
@@ -521,9 +511,7 @@ static bool make_all(struct cql *db, const char *keyspace, bool is_new, int64_t 
 			return false;
 	}
 	put_stripes(keyspace, target, &text);
-	return define(db, &text, keyspace, holder, err) &&
-	       raise_compatible_from(db, keyspace,
-				     is_new ? TABLES_FINISHED : TABLES_COMPATIBLE_FROM, err);
+	return define(db, &text, keyspace, holder, err);
 }
 
 static bool make_keyspace(struct cql *db, const char *keyspace, const char *replication,
@@ -587,57 +575,6 @@ static bool make_versions(struct cql *db, const char *keyspace, const char *repl
 	return execute(db, &text, err) || explain_refusal(db, keyspace, err);
 }
 
-/* Development builds set version 5 on the tables of version 4, which have no suffix. */
-static bool check_not_development(struct cql *db, int64_t version, const char *keyspace,
-				  struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct cql_rows columns;
-
-	if (!tables_columns(db, keyspace, table_schema(TABLE_PINS_BY_CID)->name, mem, &columns,
-			    err))
-		return false;
-	return columns.n == 0 ||
-	       err_set(err, ERR_INVALID,
-		       "keyspace %s has schema version %" PRIi64
-		       " from a development build, which cannot be upgraded; run `pinfold store "
-		       "export` with that build and `store import` into a new keyspace",
-		       keyspace, version);
-}
-
-/* *from is 0 for the versions that stored none. */
-static bool read_compatible_from(struct cql *db, int64_t version, const char *keyspace,
-				 int64_t *from, struct err *err)
-{
-	*from = 0;
-	if (version <= TABLES_OLDEST)
-		return true;
-	if (!note_get(db, keyspace, NOTE_COMPATIBLE_FROM, from, err))
-		return false;
-	if (*from > 0)
-		return true;
-	return check_not_development(db, version, keyspace, err) &&
-	       err_set(err, ERR_INVALID,
-		       "keyspace %s was only partly created; finish it with `pinfold schema apply`",
-		       keyspace);
-}
-
-/* Stores the compatible version if that statement of tables_print() has failed.  Each release
- * printed its own version, and an upgrade stores the note before it raises the version. */
-static bool supply_compatible_from(struct cql *db, int64_t version, const char *keyspace,
-				   struct err *err)
-{
-	int64_t from;
-
-	if (version <= TABLES_OLDEST || version > tables_newest)
-		return true;
-	if (!note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &from, err))
-		return false;
-	return from > 0 || (check_not_development(db, version, keyspace, err) &&
-			    note_set(db, keyspace, NOTE_COMPATIBLE_FROM,
-				     version < TABLES_FINISHED ? version : TABLES_FINISHED, err));
-}
-
 /* A missing table may have been lost with its rows, so only an operator's command creates it. */
 static bool check_none_missing(struct cql *db, const char *keyspace, struct err *err)
 {
@@ -667,12 +604,7 @@ static bool check_none_missing(struct cql *db, const char *keyspace, struct err 
 /* Can this program work with such tables?  If not, what helps. */
 static bool is_known(struct cql *db, int64_t version, const char *keyspace, struct err *err)
 {
-	int64_t compatible_from;
-
-	if (!read_compatible_from(db, version, keyspace, &compatible_from, err))
-		return false;
-	if (version == tables_newest ||
-	    (version > tables_newest && compatible_from <= tables_newest))
+	if (version == tables_newest)
 		return check_none_missing(db, keyspace, err);
 	if (version == 0)
 		return err_set(err, ERR_INVALID,
@@ -681,7 +613,8 @@ static bool is_known(struct cql *db, int64_t version, const char *keyspace, stru
 	if (version > tables_newest)
 		return err_set(err, ERR_INVALID,
 			       "keyspace %s has schema version %" PRIi64
-			       " from a newer Pinfold; this one supports version %d",
+			       " from a newer Pinfold, but this one needs version %d; install the "
+			       "newer Pinfold here",
 			       keyspace, version, tables_newest);
 	if (version < TABLES_OLDEST)
 		return err_set(err, ERR_INVALID,
@@ -691,7 +624,8 @@ static bool is_known(struct cql *db, int64_t version, const char *keyspace, stru
 			       keyspace, version);
 	return err_set(err, ERR_INVALID,
 		       "keyspace %s has schema version %" PRIi64
-		       ", but version %d is required; run `pinfold schema upgrade`",
+		       ", but version %d is required; stop all processes that use it, and run "
+		       "`pinfold schema upgrade`",
 		       keyspace, version, tables_newest);
 }
 
@@ -747,15 +681,18 @@ static bool wait_for_others(const char *keyspace, int64_t since_us, bool *told, 
 }
 
 struct step {
-	int64_t first, last; /* it applies to these versions */
-	bool creates;        /* what is missing */
-	int64_t version;     /* that it sets */
+	int64_t from;    /* the version that it applies to */
+	bool creates;    /* what is missing */
+	int64_t version; /* that it sets */
 };
 
 static bool make_as_holder(struct cql *db, const char *keyspace, struct step step, int64_t holder,
 			   bool (*stop)(void), struct err *err)
 {
-	if ((!step.creates || make_all(db, keyspace, step.last == 0, holder, stop, err)) &&
+	const bool is_newest = step.version == tables_newest;
+
+	if ((!step.creates || make_all(db, keyspace, holder, stop, err)) &&
+	    (!is_newest || note_set(db, keyspace, NOTE_COMPATIBLE_FROM, tables_newest, err)) &&
 	    finish(db, keyspace, holder, step.version, err))
 		return true;
 	give_up(db, keyspace, holder);
@@ -790,7 +727,7 @@ static bool make_from(struct cql *db, const char *keyspace, struct step step, bo
 		ok = read_versions(db, keyspace, &now, err);
 		if (ok && now.holder == holder && now.until == 0) /* finished */
 			return true;
-		if (ok && (now.version < step.first || now.version > step.last))
+		if (ok && now.version != step.from)
 			return is_known(db, now.version, keyspace, err);
 		ok = ok &&
 		     (now.holder == holder ? make_as_holder(db, keyspace, step, holder, stop, err)
@@ -827,22 +764,8 @@ bool tables_make(struct cql *db, const char *keyspace, const char *replication, 
 	struct versions now;
 
 	return have_versions(db, keyspace, replication, &now, err) &&
-	       make_from(db, keyspace, (struct step){ 0, 0, true, tables_newest }, stop, err);
-}
-
-bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err)
-{
-	const struct step step = { TABLES_COMPATIBLE_FROM, tables_newest, true, tables_newest };
-	bool complete = false;
-	int64_t version;
-
-	if (!tables_version(db, keyspace, &version, err) ||
-	    !supply_compatible_from(db, version, keyspace, err) ||
-	    (version == tables_newest && !are_complete(db, keyspace, &complete, err)))
-		return false;
-	if (version == 0)
-		return is_known(db, version, keyspace, err);
-	return complete || make_from(db, keyspace, step, NULL, err);
+	       make_from(db, keyspace, (struct step){ .creates = true, .version = tables_newest },
+			 stop, err);
 }
 
 bool tables_apply(struct cql *db, const char *keyspace, const char *replication, struct err *err)
@@ -852,9 +775,8 @@ bool tables_apply(struct cql *db, const char *keyspace, const char *replication,
 	if (!tables_version(db, keyspace, &version, err))
 		return false;
 	if (version == tables_newest)
-		return tables_upgrade(db, keyspace, err);
-	return supply_compatible_from(db, version, keyspace, err) &&
-	       tables_make(db, keyspace, replication, NULL, err);
+		return tables_stage(db, keyspace, version, err);
+	return tables_make(db, keyspace, replication, NULL, err);
 }
 
 bool tables_apply_locked(struct cql *db, const char *keyspace, const char *replication,
@@ -874,36 +796,18 @@ bool tables_apply_locked(struct cql *db, const char *keyspace, const char *repli
 	return loading_set(db, keyspace, true, err) && tables_apply(db, keyspace, replication, err);
 }
 
-bool tables_finished(struct cql *db, const char *keyspace, int version, bool *out, struct err *err)
+bool tables_stage(struct cql *db, const char *keyspace, int64_t version, struct err *err)
 {
-	int64_t compatible_from;
-
-	if (!note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &compatible_from, err))
-		return false;
-	*out = compatible_from >= version;
-	return true;
-}
-
-bool tables_finish(struct cql *db, const char *keyspace, struct err *err)
-{
-	return raise_compatible_from(db, keyspace, TABLES_FINISHED, err);
-}
-
-bool tables_stage(struct cql *db, const char *keyspace, struct err *err)
-{
-	const struct step step = { TABLES_OLDEST, TABLES_OLDEST, true, TABLES_OLDEST };
-	int64_t compatible_from;
+	const struct step step = { .from = version, .creates = true, .version = version };
 	bool complete;
 
-	if (!are_complete(db, keyspace, &complete, err) ||
-	    !note_get(db, keyspace, NOTE_COMPATIBLE_FROM, &compatible_from, err))
-		return false;
-	return (complete && compatible_from > 0) || make_from(db, keyspace, step, NULL, err);
+	return are_complete(db, keyspace, &complete, err) &&
+	       (complete || make_from(db, keyspace, step, NULL, err));
 }
 
-bool tables_switch(struct cql *db, const char *keyspace, struct err *err)
+bool tables_switch(struct cql *db, const char *keyspace, int64_t version, struct err *err)
 {
-	const struct step step = { TABLES_OLDEST, TABLES_OLDEST, false, tables_newest };
+	const struct step step = { .from = version, .version = tables_newest };
 
 	return make_from(db, keyspace, step, NULL, err);
 }

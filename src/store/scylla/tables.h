@@ -5,12 +5,9 @@
  * compare and set, and the others wait for him: Cassandra may take tables that two make at once for
  * different ones.  Each statement can be repeated, so who dies in between is followed by another.
  *
- * What they look like say schema.h and layout.h.  A new table or value column there makes the next
- * version, and tables_upgrade() adds to older tables what they have not.  Programs of before go on
- * beside that, since they name the columns that they read and write: a new one is zero in rows of
- * theirs, and stays as it is in those that they change.  They also restart, because the keyspace
- * stores the version that it is compatible from.  Anything else, another key or another place, raises
- * TABLES_COMPATIBLE_FROM and needs a copy (upgrade.h).
+ * schema.h and layout.h describe the tables.  A program works only with a keyspace of its own version.
+ * A new table or value column, or rows that the previous version would misread, make the next version.
+ * upgrade.h adds what an older keyspace lacks.  Another key or placement needs a copy of the rows.
  */
 #pragma once
 
@@ -25,17 +22,6 @@ extern const int tables_newest;
 /* The first version that can be upgraded, by a copy. */
 #define TABLES_OLDEST 4
 
-/* The first version whose programs can use these tables. */
-#define TABLES_COMPATIBLE_FROM 5
-
-/* Version 6 has the tables of version 5, but rows that its programs cannot read.  Those are written
- * only in a keyspace that is compatible from this version (store/upgrade_state.h). */
-#define TABLES_NEW_ROWS 6
-
-/* What `schema upgrade --finish` and a new keyspace set as the compatible version.  Programs of
- * version 7 would take the target of a published name from the network. */
-#define TABLES_FINISHED 8
-
 /* How long what was taken off a queue stays there as a mark. */
 #define TABLES_QUEUE_GRACE_S 3600
 
@@ -46,7 +32,7 @@ bool tables_is_queue(enum table table);
 bool tables_version(struct cql *db, const char *keyspace, int64_t *version,
 		    struct err *err) MUST_CHECK;
 
-/* ERR_INVALID: some are missing, or they are older than this program or not compatible with it. */
+/* ERR_INVALID: some are missing, or they are of another version. */
 bool tables_find(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
 
 /* Makes the keyspace, with `replication` as CREATE KEYSPACE has it, and the tables where they are
@@ -64,20 +50,13 @@ bool tables_apply(struct cql *db, const char *keyspace, const char *replication,
 bool tables_apply_locked(struct cql *db, const char *keyspace, const char *replication,
 			 struct err *err) MUST_CHECK;
 
-/* Adds the tables and columns that a keyspace from TABLES_COMPATIBLE_FROM on lacks, and raises its
- * version; else as tables_make().  ERR_INVALID: they are incompatible, or there are none. */
-bool tables_upgrade(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
-
-/* Whether programs before `version` refuse the keyspace. */
-bool tables_finished(struct cql *db, const char *keyspace, int version, bool *out,
-		     struct err *err) MUST_CHECK;
-/* Makes those before TABLES_FINISHED refuse it, for good.  Call it after tables_upgrade(), when none of them runs. */
-bool tables_finish(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
-
-/* For a keyspace of TABLES_OLDEST: creates the newest tables beside the old ones. */
-bool tables_stage(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
-/* Sets the newest version, once those tables are filled. */
-bool tables_switch(struct cql *db, const char *keyspace, struct err *err) MUST_CHECK;
+/* Adds the tables and columns that a keyspace of `version` lacks, and keeps that version.  The tables
+ * of TABLES_OLDEST have other names, and stay beside the new ones. */
+bool tables_stage(struct cql *db, const char *keyspace, int64_t version,
+		  struct err *err) MUST_CHECK;
+/* Gives a keyspace of `version` the newest version, once it is staged and no process uses it. */
+bool tables_switch(struct cql *db, const char *keyspace, int64_t version,
+		   struct err *err) MUST_CHECK;
 
 /* The names of a table's columns, one in each row; no rows if the table does not exist. */
 bool tables_columns(struct cql *db, const char *keyspace, const char *table, struct arena *mem,

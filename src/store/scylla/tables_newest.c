@@ -1,3 +1,3 @@
 #include "store/scylla/tables.h"
 
-const int tables_newest = 8;
+const int tables_newest = 9;

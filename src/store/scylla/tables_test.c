@@ -12,8 +12,8 @@
 
 #define ROWS 20
 
-/* If this fails, a table has changed, or rows lie at other places.  Raise tables_newest,
- * TABLES_COMPATIBLE_FROM too unless something was merely added, and write here what is found. */
+/* If this fails, a table has changed, or rows lie at other places.  Raise tables_newest unless
+ * it is unreleased, and write here what is found. */
 static void other_tables_have_another_version(void **state UNUSED)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -30,7 +30,7 @@ static void other_tables_have_another_version(void **state UNUSED)
 			buf_add(&all, &at, sizeof(at));
 		}
 	}
-	assert_int_equal(tables_newest, 8);
+	assert_int_equal(tables_newest, 9);
 	assert_int_equal(cql_token(buf_slice(&all)), 0x4138a47632bf2d23);
 }
 

@@ -282,14 +282,17 @@ static bool move_rows(struct cql *db, const struct upgrade_options *options, str
 
 	if (!database_clock_init(&u.time, db, err))
 		return false;
-	u.lease = (struct upgrade_lease){ .db = db, .options = options, .clock = &u.time.clock };
+	u.lease = (struct upgrade_lease){
+		.db = db, .options = options, .clock = &u.time.clock, .table = "leases"
+	};
 	u.stripes = (struct stripe_table){ .db = db,
 					   .keyspace = options->keyspace,
 					   .serial = options->serial,
 					   .clock = &u.time.clock,
 					   .stripes = stripes };
 	/* Creating tables can take longer than the lease lasts. */
-	if (!upgrade_lease_is_free(&u.lease, err) || !tables_stage(db, options->keyspace, err) ||
+	if (!upgrade_lease_is_free(&u.lease, err) ||
+	    !tables_stage(db, options->keyspace, TABLES_OLDEST, err) ||
 	    !upgrade_lease_take(&u.lease, err))
 		return false;
 	if (begin(&u, err) && copy_and_verify(&u, err) &&
@@ -315,17 +318,37 @@ static bool are_rows_moved(struct cql *db, const char *keyspace, bool *moved, st
 	return true;
 }
 
+/* It takes no lease.  A standby would wait for that lease, and would go unnoticed. */
+static bool add_tables(struct cql *db, const struct upgrade_options *options, int64_t version,
+		       struct err *err)
+{
+	struct database_clock time;
+	struct upgrade_lease lease = {
+		.db = db, .options = options, .clock = &time.clock, .table = "leases" LAYOUT_SUFFIX
+	};
+
+	return database_clock_init(&time, db, err) && upgrade_lease_is_free(&lease, err) &&
+	       tables_stage(db, options->keyspace, version, err) &&
+	       upgrade_lease_revoke_all(&lease, err);
+}
+
 bool upgrade_keyspace(struct cql *db, const struct upgrade_options *options, struct err *err)
 {
+	const char *keyspace = options->keyspace;
 	int64_t version;
 	bool moved;
 
-	if (!tables_version(db, options->keyspace, &version, err))
+	if (!tables_version(db, keyspace, &version, err))
 		return false;
-	if (version != TABLES_OLDEST)
-		return tables_upgrade(db, options->keyspace, err);
-	return are_rows_moved(db, options->keyspace, &moved, err) &&
-	       (moved || move_rows(db, options, err)) && tables_switch(db, options->keyspace, err);
+	if (version == tables_newest)
+		return tables_stage(db, keyspace, version, err);
+	if (version < TABLES_OLDEST || version > tables_newest)
+		return tables_find(db, keyspace, err); /* which names the remedy */
+	if (version > TABLES_OLDEST)
+		return add_tables(db, options, version, err) &&
+		       tables_switch(db, keyspace, version, err);
+	return are_rows_moved(db, keyspace, &moved, err) &&
+	       (moved || move_rows(db, options, err)) && tables_switch(db, keyspace, version, err);
 }
 
 bool upgrade_old_tables(struct cql *db, const char *keyspace, bool drop, unsigned *n,

@@ -1,8 +1,9 @@
 /*
  * upgrade.h -- brings a keyspace to the newest schema version.
  *
- * From version 5 on an upgrade only adds tables and columns, and servers keep running.  From
- * version 4 every row moves, so all Pinfold processes must be stopped.  That upgrade:
+ * No process may use the keyspace meanwhile.  From version 5 on, an upgrade adds tables and columns,
+ * revokes the leases that were not released, and sets the version.  From version 4 every row moves.
+ * That upgrade:
  *
  *	1. creates the new tables beside the old ones and takes the old `server` lease,
  *	2. gives large owners their stripes,

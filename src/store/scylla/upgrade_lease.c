@@ -1,5 +1,6 @@
 #include "store/scylla/upgrade_lease.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -23,19 +24,20 @@ struct leases { /* what the table shows */
 	bool upgrading; /* an upgrade holds that one */
 };
 
-enum { NAME, HOLDER_CELL, EPOCH, UNTIL, TURN, CELLS };
+enum { NAME, HOLDER_CELL, EPOCH, UNTIL, TURN, PLACE, CELLS };
 
 static bool refuse(struct slice name, int64_t left_us, struct err *err)
 {
 	if (slice_starts_with(name, "instance/"))
-		return err_set(err, ERR_UNAVAILABLE,
-			       "a server or an import is using the keyspace (lease %.*s). Stop it "
-			       "first. If it was killed, wait %" PRIi64
-			       " minutes or add --assume-stopped",
-			       SLICE_FMT(name), left_us / US_PER_MIN + 1);
+		return err_set(
+			err, ERR_UNAVAILABLE,
+			"a server, a peer or a command is using the keyspace (lease %.*s). Stop it "
+			"first. If it was killed, wait %" PRIi64 " minutes or add --assume-stopped",
+			SLICE_FMT(name), left_us / US_PER_MIN + 1);
 	return err_set(err, ERR_UNAVAILABLE,
-		       "a server is using the keyspace (lease %.*s). Stop all servers and standbys "
-		       "first. If it was killed, wait %" PRIi64 " s",
+		       "a server or a peer is using the keyspace (lease %.*s). Stop all servers, "
+		       "standbys and peers "
+		       "first. If they have stopped, retry in %" PRIi64 " s",
 		       SLICE_FMT(name), left_us / US_PER_S + 1);
 }
 
@@ -87,23 +89,35 @@ static bool explain_missing_table(struct err *err)
 	       err_wrap(err, "another upgrade may have finished; run this one again to check");
 }
 
-/* Fails if a server or an import holds a lease. */
-static bool read_leases(const struct upgrade_lease *l, struct leases *all, struct err *err)
+static bool select_leases(const struct upgrade_lease *l, struct arena *mem, struct cql_rows *rows,
+			  struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
+	return raw_run(l->db, (struct cql_call){ 0 }, NULL, mem, rows, err,
+		       "SELECT name, holder, epoch, until, turn, place FROM %s.%s",
+		       l->options->keyspace, l->table) ||
+	       explain_missing_table(err);
+}
+
+/* Fails if a process holds a lease. */
+static bool sum_up(const struct upgrade_lease *l, struct cql_rows rows, struct leases *all,
+		   struct err *err)
+{
 	struct slice cells[CELLS];
-	struct cql_rows rows;
 
 	*all = (struct leases){ 0 };
-	if (!raw_run(l->db, (struct cql_call){ 0 }, NULL, mem, &rows, err,
-		     "SELECT name, holder, epoch, until, turn FROM %s.leases",
-		     l->options->keyspace))
-		return explain_missing_table(err);
 	while (cql_next_row(&rows, cells, CELLS))
 		if (!take_row(l, cells, all, err))
 			return false;
 	all->others |= 1;
 	return true;
+}
+
+static bool read_leases(const struct upgrade_lease *l, struct leases *all, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows rows;
+
+	return select_leases(l, mem, &rows, err) && sum_up(l, rows, all, err);
 }
 
 static int64_t watch_period_us(const struct upgrade_lease *l)
@@ -156,48 +170,111 @@ bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err)
 	return true;
 }
 
-/* Version 4 made its partition keys with a second half of zero. */
-static void add_server_key(struct values *v)
-{
-	const struct lease key = { .name = SLICE_LIT(SERVER) };
-	uint8_t place[CQL_PLACE_BYTES];
+struct lease_write {
+	struct slice place, name;
+	int64_t epoch, until;
+	int64_t turn; /* the one that is expected, and afterwards the new one */
+	bool has_turn;
+};
 
-	cql_place_with(layout_tokens(TABLE_LEASES, &key, 1).first, 0, place);
-	cql_put_bytes(&v->bytes, SLICE_OF(place, sizeof(place)));
-	cql_put_text(&v->bytes, key.name);
-}
-
-static bool write_lease(struct upgrade_lease *l, int64_t until, struct err *err)
+static bool swap_lease(const struct upgrade_lease *l, struct lease_write *w, bool *applied,
+		       struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	int64_t began = clock_mono_us(l->clock), turn;
 	struct cql_rows rows;
 	struct slice cell;
 	struct rand rand;
 	VALUES v = { .n = 7 };
-	bool applied;
+	int64_t turn;
 
 	rand_init_system(&rand);
 	turn = (int64_t)(rand_u64(&rand) >> 1);
 	cql_put_text(&v.bytes, SLICE_LIT(HOLDER));
-	cql_put_bigint(&v.bytes, l->epoch);
-	cql_put_bigint(&v.bytes, until);
+	cql_put_bigint(&v.bytes, w->epoch);
+	cql_put_bigint(&v.bytes, w->until);
 	cql_put_bigint(&v.bytes, turn);
-	add_server_key(&v);
-	if (l->has_turn)
-		cql_put_bigint(&v.bytes, l->turn);
+	cql_put_bytes(&v.bytes, w->place);
+	cql_put_text(&v.bytes, w->name);
+	if (w->has_turn)
+		cql_put_bigint(&v.bytes, w->turn);
 	else
 		cql_put_null(&v.bytes);
 	if (!raw_run(l->db, (struct cql_call){ .serial = l->options->serial }, &v, mem, &rows, err,
-		     "UPDATE %s.leases SET holder = ?, epoch = ?, until = ?, turn = ? "
+		     "UPDATE %s.%s SET holder = ?, epoch = ?, until = ?, turn = ? "
 		     "WHERE place = ? AND name = ? IF turn = ?",
-		     l->options->keyspace))
+		     l->options->keyspace, l->table))
 		return explain_missing_table(err);
-	if (!cql_next_row(&rows, &cell, 1) || !cql_get_bool(cell, &applied) || !applied)
+	if (!cql_next_row(&rows, &cell, 1) || !cql_get_bool(cell, applied))
+		*applied = false;
+	w->turn = turn;
+	return true;
+}
+
+static bool refuse_newcomer(struct err *err)
+{
+	return err_set(err, ERR_UNAVAILABLE,
+		       "another process has used the keyspace during the upgrade; stop it and run "
+		       "the upgrade again");
+}
+
+static bool revoke_row(const struct upgrade_lease *l, const struct slice *cells, struct err *err)
+{
+	struct lease_write w = { .place = cells[PLACE],
+				 .name = cells[NAME],
+				 .has_turn = !cql_is_null(cells[TURN]) };
+	int64_t until;
+	bool applied;
+
+	if (!belongs_to_server(w.name) && !slice_starts_with(w.name, "instance/"))
+		return true;
+	if (!cql_get_int(cells[UNTIL], &until) || !cql_get_int(cells[EPOCH], &w.epoch) ||
+	    !cql_get_int(cells[TURN], &w.turn))
+		assert(!"sum_up() has read these");
+	if (until == 0)
+		return true;
+	w.epoch++;
+	return swap_lease(l, &w, &applied, err) && (applied || refuse_newcomer(err));
+}
+
+bool upgrade_lease_revoke_all(struct upgrade_lease *l, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct slice cells[CELLS];
+	struct cql_rows rows;
+	struct leases now;
+
+	if (!select_leases(l, mem, &rows, err) || !sum_up(l, rows, &now, err))
+		return false;
+	if (now.others != l->others)
+		return refuse_newcomer(err);
+	while (cql_next_row(&rows, cells, CELLS))
+		if (!revoke_row(l, cells, err))
+			return false;
+	return true;
+}
+
+/* Writes the `server` lease of version 4, which made its partition keys with a second half of zero. */
+static bool write_lease(struct upgrade_lease *l, int64_t until, struct err *err)
+{
+	const struct lease key = { .name = SLICE_LIT(SERVER) };
+	const int64_t began = clock_mono_us(l->clock);
+	uint8_t place[CQL_PLACE_BYTES];
+	struct lease_write w = { .place = SLICE_OF(place, sizeof(place)),
+				 .name = key.name,
+				 .epoch = l->epoch,
+				 .until = until,
+				 .turn = l->turn,
+				 .has_turn = l->has_turn };
+	bool applied;
+
+	cql_place_with(layout_tokens(TABLE_LEASES, &key, 1).first, 0, place);
+	if (!swap_lease(l, &w, &applied, err))
+		return false;
+	if (!applied)
 		return err_set(err, ERR_UNAVAILABLE,
 			       "another process has taken over the upgrade's lock on the keyspace; "
 			       "stop it and run the upgrade again");
-	l->turn = turn;
+	l->turn = w.turn;
 	l->has_turn = true;
 	l->renewed_at = began;
 	return true;
@@ -210,10 +287,7 @@ bool upgrade_lease_confirm(struct upgrade_lease *l, struct err *err)
 	if (!write_lease(l, clock_wall_us(l->clock) + l->options->lease_us, err) ||
 	    !read_leases(l, &now, err))
 		return false;
-	return now.others == l->others ||
-	       err_set(err, ERR_UNAVAILABLE,
-		       "another process has used the keyspace during the upgrade; stop it and run "
-		       "the upgrade again");
+	return now.others == l->others || refuse_newcomer(err);
 }
 
 bool upgrade_lease_take(struct upgrade_lease *l, struct err *err)

@@ -1,7 +1,8 @@
 /*
- * upgrade_lease.h -- keeps other processes away from the tables of version 4 during an upgrade.
+ * upgrade_lease.h -- keeps other processes away from a keyspace during an upgrade.
  *
- * The `server` lease keeps servers out.  Nothing keeps out an import, but every process leases an
+ * While the rows of version 4 are copied, the `server` lease keeps servers out.
+ *  Nothing keeps out an import, but every process leases an
  * instance number, so the other leases show whether one has used the keyspace.
  */
 #pragma once
@@ -14,6 +15,7 @@ struct upgrade_lease {
 	struct cql *db;
 	const struct upgrade_options *options;
 	struct clock *clock;
+	const char *table; /* of the leases */
 	/* Zero at first. */
 	int64_t others; /* a checksum of all other leases when this one was taken; never 0 */
 	int64_t epoch, turn, renewed_at;
@@ -26,7 +28,11 @@ struct upgrade_lease {
  * server or upgrade for at most one lease period, or 30 s if that is longer. */
 bool upgrade_lease_is_free(struct upgrade_lease *l, struct err *err) MUST_CHECK;
 
-/* The same, and then takes the lease. */
+/* After upgrade_lease_is_free(): ends the leases that processes have not released.  One that was only
+ * suspended or cut off then finds its lease lost, and exits.  ERR_UNAVAILABLE if one is active now. */
+bool upgrade_lease_revoke_all(struct upgrade_lease *l, struct err *err) MUST_CHECK;
+
+/* As upgrade_lease_is_free(), and then takes the `server` lease. */
 bool upgrade_lease_take(struct upgrade_lease *l, struct err *err) MUST_CHECK;
 
 /* Renews it if that is due.  ERR_UNAVAILABLE if it is lost or the other leases have changed. */

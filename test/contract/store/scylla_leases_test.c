@@ -158,7 +158,10 @@ static void init_upgrader(struct upgrader *u, int64_t (*wall_us)(struct clock *)
 	*u = (struct upgrader){
 		.clock = { wall_us, mono_us },
 		.options = { .keyspace = "ks", .serial = CQL_SERIAL, .lease_us = lease_us },
-		.lease = { .db = db, .options = &u->options, .clock = &u->clock },
+		.lease = { .db = db,
+			   .options = &u->options,
+			   .clock = &u->clock,
+			   .table = "leases" },
 	};
 }
 

@@ -134,41 +134,7 @@ static void pin_and_remove(struct fixture *fx, const char *owner, unsigned n)
 	}
 }
 
-static void set_compatible_from(struct fixture *fx, int version)
-{
-	struct err err;
-
-	MUST(note_set(store_scylla_session(fx->backend), fx->data, NOTE_COMPATIBLE_FROM, version,
-		      &err));
-}
-
-static void reopen_with_upgrade_pending(struct fixture *fx)
-{
-	set_compatible_from(fx, 7);
-	store_close(fx->store);
-	open_store(fx);
-}
-
-static void no_log_is_striped_until_the_upgrade_is_finished(void **state)
-{
-	struct fixture *fx = *state;
-
-	reopen_with_upgrade_pending(fx);
-	write_audit_records_for_an_hour(fx);
-	pin_and_remove(fx, OWNER, 24);
-	assert_int_equal(written_ranges(fx, "event_log/audit"), AUDIT_SHARDS);
-	assert_int_equal(written_ranges(fx, "event_log/usage"), USAGE_SHARDS);
-	assert_int_equal(written_ranges(fx, "event_log/removed"), REMOVAL_SHARDS);
-	set_compatible_from(fx, TABLES_FINISHED);
-	fx->clock.now_us += US_PER_MIN;
-	write_audit_records_for_an_hour(fx);
-	pin_and_remove(fx, OWNER, 8);
-	assert_true(written_ranges(fx, "event_log/audit") > AUDIT_SHARDS);
-	assert_true(written_ranges(fx, "event_log/usage") > USAGE_SHARDS);
-	assert_true(written_ranges(fx, "event_log/removed") > REMOVAL_SHARDS);
-}
-
-static void a_server_that_has_not_seen_the_upgrade_finish_can_mark_a_pin_as_restored(void **state)
+static void a_restarted_server_can_mark_a_striped_removal_as_restored(void **state)
 {
 	const struct removal_query all = { .owner = SLICE_LIT(OWNER),
 					   .filter = &(struct pin_filter){ 0 },
@@ -178,7 +144,8 @@ static void a_server_that_has_not_seen_the_upgrade_finish_can_mark_a_pin_as_rest
 	struct err err;
 
 	pin_and_remove(fx, OWNER, 8);
-	reopen_with_upgrade_pending(fx);
+	store_close(fx->store);
+	open_store(fx);
 	MUST(removals_list(fx->store, &all, fx->mem, &page, &err));
 	for (size_t i = 0; i < page.n; i++) {
 		const struct removal_ref ref = { .at_us = page.at[i].at_us,
@@ -372,8 +339,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		CASE(the_model_agrees_with_the_tokens_of_written_rows),
 		CASE(the_database_sends_no_record_after_the_end_of_a_query),
-		CASE(no_log_is_striped_until_the_upgrade_is_finished),
-		CASE(a_server_that_has_not_seen_the_upgrade_finish_can_mark_a_pin_as_restored),
+		CASE(a_restarted_server_can_mark_a_striped_removal_as_restored),
 		CASE(the_audit_log_grows_after_the_delay_whatever_the_servers_clock_says),
 		CASE(an_owner_with_one_stripe_pays_nothing_for_the_stripes_of_others),
 		CASE(a_page_within_a_busy_minute_takes_two_requests_for_each_stripe),

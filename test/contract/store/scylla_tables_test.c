@@ -15,10 +15,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "lib/fake_scylla.h"
 #include "store/rows.h"
 #include "store/scylla/keyspace.h"
 #include "store/scylla/notes.h"
+#include "store/scylla/upgrade.h"
 
 #define REPLICATION "{'class': 'SimpleStrategy', 'replication_factor': 3}"
 #define AT_ONCE     4
@@ -45,6 +47,21 @@ static int64_t version(struct cql *db, const char *keyspace)
 	if (!tables_version(db, keyspace, &out, &err))
 		fail_msg("%s", err.text);
 	return out;
+}
+
+static bool upgrade_with(struct cql *db, const char *keyspace, bool assume_stopped, struct err *err)
+{
+	const struct upgrade_options options = { .keyspace = keyspace,
+						 .serial = CQL_SERIAL,
+						 .lease_us = 30 * US_PER_S,
+						 .assume_stopped = assume_stopped };
+
+	return upgrade_keyspace(db, &options, err);
+}
+
+static bool upgrade(struct cql *db, const char *keyspace, struct err *err)
+{
+	return upgrade_with(db, keyspace, false, err);
 }
 
 static void *make(void *ctx)
@@ -122,7 +139,7 @@ static void tables_of_another_version_are_refused(void **state)
 	struct err err = { 0 };
 
 	(void)state;
-	assert_false(tables_upgrade(db, "other", &err));
+	assert_false(upgrade(db, "other", &err));
 	assert_non_null(strstr(err.text, "pinfold schema apply"));
 	assert_true(tables_make(db, "other", REPLICATION, NULL, &err));
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
@@ -133,23 +150,23 @@ static void tables_of_another_version_are_refused(void **state)
 		assert_false(tables_find(db, "other", &err));
 		assert_int_equal(err.code, ERR_INVALID);
 		assert_non_null(strstr(err.text, cases[i].why));
-		assert_int_equal(tables_upgrade(db, "other", &err), cases[i].upgraded);
+		assert_int_equal(upgrade(db, "other", &err), cases[i].upgraded);
 		assert_int_equal(version(db, "other"),
 				 cases[i].upgraded ? tables_newest : cases[i].version);
 	}
 }
 
-static void a_newer_version_that_only_adds_tables_is_usable(void **state UNUSED)
+static void a_newer_version_is_refused_with_both_numbers(void **state UNUSED)
 {
 	CLEANUP(cql_close) struct cql *db = open_session();
 	struct err err = { 0 };
 
 	assert_true(tables_make(db, "newer", REPLICATION, NULL, &err));
 	set_version(db, "newer", tables_newest + 1);
-	assert_true(tables_find(db, "newer", &err));
-	assert_true(tables_make(db, "newer", REPLICATION, NULL, &err));
-	assert_true(tables_upgrade(db, "newer", &err));
-	assert_int_equal(version(db, "newer"), tables_newest + 1);
+	assert_false(tables_find(db, "newer", &err));
+	assert_string_equal(err.text,
+			    "keyspace newer has schema version 100 from a newer Pinfold, but this "
+			    "one needs version 99; install the newer Pinfold here");
 }
 
 static void an_upgrade_creates_a_missing_table_of_the_same_version(void **state UNUSED)
@@ -159,7 +176,7 @@ static void an_upgrade_creates_a_missing_table_of_the_same_version(void **state 
 
 	assert_true(tables_make(db, "same", REPLICATION, NULL, &err));
 	execute(db, "DROP TABLE", "same", "event_log_v5");
-	assert_true(tables_upgrade(db, "same", &err));
+	assert_true(upgrade(db, "same", &err));
 	execute(db, "SELECT body FROM", "same", "event_log_v5");
 }
 
@@ -237,12 +254,66 @@ static void an_upgrade_adds_what_is_missing(void **state)
 
 	(void)state;
 	make_older(db, "older");
-	if (!tables_upgrade(db, "older", &err))
+	if (!upgrade(db, "older", &err))
 		fail_msg("%s", err.text);
 	assert_upgraded(db, "older");
 	before = fake_scylla_count(&server, "definitions");
-	assert_true(tables_upgrade(db, "older", &err));
+	assert_true(upgrade(db, "older", &err));
 	assert_int_equal(fake_scylla_count(&server, "definitions"), before);
+}
+
+static void hold_lease(struct cql *db, const char *keyspace, const char *name)
+{
+	char text[160];
+
+	snprintf(text, sizeof(text),
+		 "leases_v5 SET holder = 'a process', epoch = 7, until = %" PRIi64
+		 ", turn = 1 WHERE place = 0x01 AND name = '%s'",
+		 ((int64_t)time(NULL) + 3600) * US_PER_S, name);
+	execute(db, "UPDATE", keyspace, text);
+}
+
+static int64_t read_number(struct cql *db, const char *query)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_call call = { 0 };
+	struct err err = { 0 };
+	struct cql_rows rows;
+	struct slice cell;
+	int64_t number;
+
+	if (!cql_prepare(db, query, &call.statement, &err) || !cql_run(db, &call, mem, &rows, &err))
+		fail_msg("%s", err.text);
+	assert_true(cql_next_row(&rows, &cell, 1));
+	assert_true(cql_get_int(cell, &number));
+	return number;
+}
+
+static void an_upgrade_is_refused_while_a_process_holds_a_lease(void **state UNUSED)
+{
+	static const char *const names[] = { "server", "07/member", "instance/3" };
+	CLEANUP(cql_close) struct cql *db = open_session();
+	struct err err = { 0 };
+
+	make_older(db, "held");
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		const bool is_instance = i == 2;
+
+		execute(db, "TRUNCATE", "held", "leases_v5");
+		hold_lease(db, "held", names[i]);
+		assert_false(upgrade_with(db, "held", !is_instance, &err));
+		assert_int_equal(err.code, ERR_UNAVAILABLE);
+		assert_non_null(strstr(err.text, names[i]));
+		assert_int_equal(version(db, "held"), tables_newest - 1);
+	}
+	/* A holder that was only suspended finds another epoch at its next renewal. */
+	assert_true(upgrade_with(db, "held", true, &err));
+	assert_upgraded(db, "held");
+	assert_int_equal(read_number(db, "SELECT epoch FROM held.leases_v5"), 8);
+	assert_int_equal(read_number(db, "SELECT until FROM held.leases_v5"), 0);
+	/* With nothing to upgrade, servers may run. */
+	hold_lease(db, "held", "server");
+	assert_true(upgrade(db, "held", &err));
 }
 
 /* In a process of its own, which lives until it has added the column: one table is missing yet. */
@@ -257,7 +328,7 @@ static void upgrade_and_die(const char *keyspace)
 		struct cql *db = open_session();
 		struct err err = { 0 };
 
-		_exit(!tables_upgrade(db, keyspace, &err));
+		_exit(!upgrade(db, keyspace, &err));
 	}
 	while (fake_scylla_count(&server, "definitions") <= before + TABLE_OWNER_TOTALS + 1)
 		usleep(1000);
@@ -281,7 +352,7 @@ static void an_upgrade_that_was_killed_is_gone_on_with(void **state)
 	/* As if minutes had gone by: who is alive has them to himself. */
 	assert_true(
 		cql_execute(db, "UPDATE killed.schema_version SET until = 1 WHERE id = 1", &err));
-	if (!tables_upgrade(db, "killed", &err))
+	if (!upgrade(db, "killed", &err))
 		fail_msg("%s", err.text);
 	assert_upgraded(db, "killed");
 	cql_close(db);
@@ -302,7 +373,7 @@ static void begin_tables(struct cql *db, const char *keyspace, int64_t until_us)
 }
 
 /* The database acknowledges a write that loses to a later timestamp. */
-static void finishing_overwrites_a_note_from_a_clock_that_was_ahead(void **state)
+static void an_upgrade_overwrites_a_note_from_a_clock_that_was_ahead(void **state)
 {
 	CLEANUP(cql_close) struct cql *db = open_session();
 	struct err err = { 0 };
@@ -313,12 +384,12 @@ static void finishing_overwrites_a_note_from_a_clock_that_was_ahead(void **state
 	assert_true(tables_make(db, "ahead", REPLICATION, NULL, &err));
 	snprintf(text, sizeof(text),
 		 "schema_version USING TIMESTAMP %" PRIi64 " SET version = %d WHERE id = %d",
-		 ((int64_t)time(NULL) + 3600) * 1000000, TABLES_COMPATIBLE_FROM,
-		 NOTE_COMPATIBLE_FROM);
+		 ((int64_t)time(NULL) + 3600) * 1000000, 5, NOTE_COMPATIBLE_FROM);
 	execute(db, "UPDATE", "ahead", text);
-	assert_true(tables_finish(db, "ahead", &err));
+	set_version(db, "ahead", 5);
+	assert_true(upgrade(db, "ahead", &err));
 	assert_true(note_get(db, "ahead", NOTE_COMPATIBLE_FROM, &stored, &err));
-	assert_int_equal(stored, TABLES_FINISHED);
+	assert_int_equal(stored, tables_newest);
 }
 
 static void a_note_that_loses_to_a_later_deletion_is_an_error(void **state)
@@ -418,12 +489,13 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(of_several_at_once_one_makes_them),
 		cmocka_unit_test(tables_of_another_version_are_refused),
-		cmocka_unit_test(a_newer_version_that_only_adds_tables_is_usable),
+		cmocka_unit_test(a_newer_version_is_refused_with_both_numbers),
 		cmocka_unit_test(an_upgrade_creates_a_missing_table_of_the_same_version),
 		cmocka_unit_test(the_first_start_works_on_one_node_of_an_old_scylladb),
 		cmocka_unit_test(an_upgrade_adds_what_is_missing),
+		cmocka_unit_test(an_upgrade_is_refused_while_a_process_holds_a_lease),
 		cmocka_unit_test(an_upgrade_that_was_killed_is_gone_on_with),
-		cmocka_unit_test(finishing_overwrites_a_note_from_a_clock_that_was_ahead),
+		cmocka_unit_test(an_upgrade_overwrites_a_note_from_a_clock_that_was_ahead),
 		cmocka_unit_test(a_note_that_loses_to_a_later_deletion_is_an_error),
 		cmocka_unit_test(a_half_made_keyspace_is_finished_by_the_next),
 		cmocka_unit_test(nodes_that_die_and_come_back_do_not_keep_tables_from_being_made),

@@ -7,7 +7,6 @@
 #include "service/billing/invoices.h"
 #include "service/billing/usage.h"
 #include "service/removals.h"
-#include "store/upgrade_state.h"
 
 #define KEY_PAGE 1000
 
@@ -137,9 +136,6 @@ bool v1_remove_owner(struct call *c, struct err *err)
 	if (slice_eq_str(r.owner, KEYS_ADMIN) || slice_eq_str(r.owner, c->who.owner))
 		return err_set(err, ERR_INVALID,
 			       "the owner " KEYS_ADMIN " and the caller's own cannot be removed");
-	if (!store_upgrade_finished(c->api->options.store))
-		return err_set(err, ERR_INVALID,
-			       "earlier servers would go on charging it; " UPGRADE_PENDING);
 	/* The second check sees a pin that came before the owner was disabled. */
 	if (!check_empty(c, &r, err) || !disable(c, r.owner, err) || !check_empty(c, &r, err) ||
 	    !revoke_keys(c, r.owner, err))
