@@ -292,7 +292,7 @@ groups:
           description: 'The server {{ $labels.instance }} refuses all requests.'
           runbook_url: docs/operating/runbooks.md#pinfoldservercutoff
 
-      # Servers of older releases do not report their shards, and a dead server has its own alert.
+      # A dead server has its own alert.
       - alert: PinfoldShardsUncovered
         expr: |
           sum by (job) (cluster_shards_owned{job=~"pinfold.*"}) != 64

@@ -18,11 +18,9 @@ groups:
         expr: sum by (job) (cluster_unpins_held_back{job=~"pinfold.*"})
       - record: job:store_pins:max
         expr: max by (job) (store_pins{job=~"pinfold.*"})
-      # 1 while any server takes requests. A server of 0.5.0 shows that only by owning shards.
+      # 1 while any server takes requests.
       - record: job:server_serving:max
-        expr: |
-          max by (job) (server_serving{job=~"pinfold.*"}
-            or on (job, instance) (cluster_shards_owned{job=~"pinfold.*"} > bool 0))
+        expr: max by (job) (server_serving{job=~"pinfold.*"})
 
   - name: pinfold-objectives
     interval: 30s
@@ -63,8 +61,7 @@ groups:
       # moment, so only the drift that has persisted for two minutes counts.
       # A server that has gone counts no longer, because the others take over its shards.
       # Neither does one whose count is stale.
-      # Each of the two terms is an upper bound, and the lower one counts. Servers of 0.5.0 give only the second,
-      # which steady removals keep above 0. So their surplus counts only while it does not fall.
+      # Each of the two terms is an upper bound, and the lower one counts.
       - record: slo:persistent_drift_ratio
         expr: |
           clamp_max(
@@ -73,8 +70,7 @@ groups:
                   < min_over_time(cluster_pin_drifted[2m])
                 or min_over_time(cluster_pin_drifted{job=~"pinfold.*"}[2m]))
                 and cluster_pin_drifted offset 2m and cluster_pin_drifted
-                unless on (job, instance) cluster_pin_count_stale == 1
-                unless (resets(cluster_pin_drifted{reason="surplus"}[5m]) > 0 unless cluster_pin_drifted_recently))
+                unless on (job, instance) cluster_pin_count_stale == 1)
               or 0 * cluster_pin_drifted{job=~"pinfold.*"})
             / clamp_min(sum by (job) (cluster_pin_desired{job=~"pinfold.*"}), 1),
           1)

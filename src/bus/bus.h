@@ -37,7 +37,7 @@ enum confirm_kind {
 	CONFIRM_ABSENT,  /* reply: it is missing or is being removed */
 };
 
-/* What a query asks for.  Earlier releases take every query for CONFIRM_PIN. */
+/* What a query asks for.   */
 enum confirm_check {
 	CONFIRM_PIN,
 	CONFIRM_WHOLE, /* the pin, and a read of all its blocks within the last hour */
@@ -45,8 +45,7 @@ enum confirm_check {
 	CONFIRM_DOUBT, /* no reply: a fetch of this CID keeps stalling, so read the copy again */
 };
 
-/* The token of a server's news.  With CONFIRM_BLOCK it can deliver that block, and with CONFIRM_PIN it has delivered
- * blocks of that CID.  Earlier releases ignore it. */
+/* The token of a server's news, with CONFIRM_BLOCK, that it can deliver that block. */
 #define CONFIRM_UNASKED 1
 
 struct bus_confirm {
@@ -74,7 +73,7 @@ struct bus_msg {
 	bool read_first; /* ASSIGN: a new pin is reported only after its blocks were read */
 	bool root_first; /* ASSIGN: a direct request shares this recursive copy */
 	struct bus_confirm confirm; /* CONFIRM */
-	struct slice sender_id;     /* STATUS, CONFIRM between processes: a peer id, or empty */
+	struct slice sender_id;     /* STATUS, CONFIRM between processes: a peer id */
 	struct slice trace;         /* a W3C traceparent, only between processes; may be empty */
 };
 

@@ -337,11 +337,7 @@ void failover_blame(struct failover *f, const struct err *why)
 {
 	struct node_load *load = load_of(f->loads, f->peer_no);
 	const int64_t now = clock_mono_us(f->loads->clock);
-	struct worker_node node;
-	const bool known = nodes_get(f->loads->nodes, f->peer_no, &node);
-	const bool is_old = known && node.state == NODE_UP && !node.scrubs;
 
-	f->met_old_worker |= is_old;
 	current(f)->lacks_block = kubo_shows_damage(why);
 	if (why->code == ERR_DENIED)
 		f->refusal = *why;
@@ -358,16 +354,11 @@ void failover_blame(struct failover *f, const struct err *why)
 	if (now < load->avoid_until)
 		return;
 	load->avoid_until = now + HOLDER_PENALTY_US;
-	log_warn("node %u cannot serve content: %s", f->peer_no,
-		 is_old ? "its worker is of an earlier release; upgrade it" : why->text);
+	log_warn("node %u cannot serve content: %s", f->peer_no, why->text);
 }
 
 bool failover_give_up(const struct failover *f, struct err *err)
 {
-	if (f->met_old_worker)
-		return err_set(err, ERR_UNAVAILABLE,
-			       "no node with a copy can serve it: a `pinfold worker` of an earlier "
-			       "release must be upgraded");
 	if (f->met_damage && !f->met_passing_fault)
 		return err_set(err, ERR_CORRUPT,
 			       "no node has a whole copy: a block is corrupt or missing");

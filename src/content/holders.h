@@ -56,8 +56,7 @@ struct failover { /* tries each holder once */
 	bool verifies;          /* the caller checks each block, so HashOnRead does not matter */
 	struct node_link *link; /* to the current holder, or NULL */
 	uint32_t peer_no;
-	size_t n_tried; /* they follow those that are left in the array, the latest first */
-	bool met_old_worker;
+	size_t n_tried;         /* they follow those that are left in the array, the latest first */
 	bool met_passing_fault; /* a holder has failed in a way that may not last */
 	bool met_silence; /* any holder, also an unfinished one that is down, could not be asked */
 	bool met_damage;

@@ -79,7 +79,7 @@ static void any_copy_serves_a_request_without_one_in_its_zones(void **state UNUS
 
 static bool get(struct nodes *nodes UNUSED, uint32_t peer_no, struct worker_node *out)
 {
-	*out = (struct worker_node){ peer_no == DOWN_PEER ? NODE_DOWN : NODE_UP, .scrubs = true };
+	*out = (struct worker_node){ peer_no == DOWN_PEER ? NODE_DOWN : NODE_UP };
 	return true;
 }
 

@@ -218,17 +218,3 @@ bool root_pin_within(struct node_link *node, struct slice cid, uint64_t max_byte
 	}
 	return err_set(err, ERR_UNAVAILABLE, "Kubo has the uploaded content but does not pin it");
 }
-
-bool root_pin_direct(struct node_link *node, struct slice cid, struct arena *mem, struct err *err)
-{
-	struct pinning p = { .node = node, .cid = cid, .mem = mem };
-
-	if (!list_pin(&p, "recursive", err) || (!p.listed_name && !list_pin(&p, "direct", err)))
-		return false;
-	return p.listed_name ||
-	       node_ask(node,
-			arena_printf(mem, "pin/add?arg=%.*s&recursive=false&offline=true&name=%s",
-				     SLICE_FMT(cid),
-				     percent_encode(slice_str(node_link_pin_name(node)), mem)),
-			ROOT_PIN_IDLE_US, NULL, NULL, err);
-}

@@ -33,7 +33,3 @@ struct root_pinned {
 bool root_pin_within(struct node_link *node, struct slice cid, uint64_t max_bytes,
 		     struct clock *clock, struct arena *mem, struct root_pinned *out,
 		     struct err *err) MUST_CHECK;
-
-/* The same for a root block alone, which the node has.  Any pin that it has there stays as it is. */
-bool root_pin_direct(struct node_link *node, struct slice cid, struct arena *mem,
-		     struct err *err) MUST_CHECK;

@@ -13,7 +13,6 @@
 #define ARRIVAL_POLL_US  (50 * US_PER_MS)
 #define ROOMY_TIMES \
 	16 /* as much free space as an upload needs; several may come before a measurement */
-#define FEW_UPLOADS 4 /* a worker of an earlier release has room for so many on each of its nodes */
 
 struct node_pool {
 	struct nodes *nodes;
@@ -184,14 +183,12 @@ static bool has_never_had_node(struct nodes *nodes, const struct peer_row *peers
 	return true;
 }
 
-static bool may_be_further(const struct node_pool *pool, const struct peer_row *peer, bool is_busy)
+static bool may_be_further(const struct node_pool *pool, const struct peer_row *peer)
 {
 	struct worker_node node;
 
-	if (!nodes_get(pool->nodes, peer->peer_no, &node) || node.state != NODE_UP ||
-	    node.is_faulty)
-		return false;
-	return node.takes_many_calls || !is_busy;
+	return nodes_get(pool->nodes, peer->peer_no, &node) && node.state == NODE_UP &&
+	       !node.is_faulty;
 }
 
 /* The CID is not known yet, so a random number takes the place of its hash. */
@@ -202,7 +199,6 @@ static struct place_result place_further(const struct node_pool *pool,
 {
 	struct place_peer *places = arena_new_array(mem, struct place_peer, n);
 	struct place_held *held = arena_new_array(mem, struct place_held, n);
-	const bool is_busy = slots_held(pool->uploads) > FEW_UPLOADS;
 	struct place_ask ask = { .replicas = (int32_t)further.n + 1,
 				 .wished = further.allocations,
 				 .size = needs->bytes,
@@ -214,7 +210,7 @@ static struct place_result place_further(const struct node_pool *pool,
 	for (size_t i = 0; i < n; i++) {
 		const struct peer_row *p = &peers[i];
 		const bool is_usable =
-			p == first || (qualifies(p, needs) && may_be_further(pool, p, is_busy));
+			p == first || (qualifies(p, needs) && may_be_further(pool, p));
 
 		places[i] = (struct place_peer){ .peer_no = (uint32_t)i,
 						 .peer_id = p->peer_id,

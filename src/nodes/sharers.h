@@ -10,7 +10,7 @@
 #include "service/node_checks.h"
 
 /* Sets *refusal to a sentence if the stored findings forbid a garbage collection on the node, and else to NULL.  Every
- * order of a collection asks this first, because a worker of 0.5.0 does not. */
+ * order of a collection asks this first. */
 bool sharers_refuse_collection(const struct documents *docs, uint32_t peer, struct arena *mem,
 			       const char **refusal, struct err *err) MUST_CHECK;
 

@@ -136,8 +136,7 @@ const struct field offsite_status_fields[] = {
 	COUNT("pins_other_zone", totals.pins[OFFSITE_OTHER_ZONE],
 	      "The number of pins whose zones exclude the off-site copy."),
 	COUNT("pins_over_quota", totals.pins[OFFSITE_OVER_QUOTA],
-	      "The number of pins that a server of 0.5.0 leaves unwritten, because of their "
-	      "owner's ended content."),
+	      "The number of pins that wait because of their owner's quota. A scan sets it to 0."),
 	FIELD("over_quota_owners", field_list, over_quota_owners.at,
 	      "Up to 1,000 owners whose newer content may be deleted early, because their ended "
 	      "content exceeds their quota.",

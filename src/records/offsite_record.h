@@ -19,7 +19,7 @@ enum offsite_state { /* of a pin */
 		     OFFSITE_DENIED,
 		     OFFSITE_LEFT_OUT,
 		     OFFSITE_OTHER_ZONE,
-		     OFFSITE_OVER_QUOTA, /* only 0.5.0 makes a pin wait for that */
+		     OFFSITE_OVER_QUOTA, /* only in stored totals, until the next scan */
 		     OFFSITE_STATES,
 };
 

@@ -95,7 +95,7 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->verify_stray = node->verification.stray;
 	s->verify_lost = node->verification.lost;
 	s->verify_repaired = node->verification.repaired;
-	s->scrubbed = node->scrubs ? pb_of_counts(&node->scrubbed, mem) : NULL;
+	s->scrubbed = pb_of_counts(&node->scrubbed, mem);
 	s->verify_scrubbed =
 		node->verification.deep ? pb_of_counts(&node->verification.scrubbed, mem) : NULL;
 	s->verify_permille = node->verification.permille;
@@ -104,8 +104,6 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->disk_full = node->disk_full;
 	s->cannot_write = node->cannot_write;
 	s->is_faulty = node->is_faulty;
-	s->takes_many_calls = node->takes_many_calls;
-	s->grants = node->grants;
 	s->corrupt_blocks = node->corrupt_blocks;
 	s->other_stores = arena_printf(mem, "%s", node->other_stores.text);
 	s->replaces = node->replaces;
@@ -145,15 +143,12 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.verification.permille =
 			state->verify_permille < 1000 ? state->verify_permille : 1000,
 		.verification.scrubbed = pb_to_counts(state->verify_scrubbed),
-		.scrubs = state->scrubbed != NULL,
 		.scrubbed = pb_to_counts(state->scrubbed),
 		.damaged = state->damaged,
 		.missing = state->missing,
 		.disk_full = state->disk_full,
-		.cannot_write = state->cannot_write || state->disk_full,
+		.cannot_write = state->cannot_write,
 		.is_faulty = state->is_faulty,
-		.takes_many_calls = state->takes_many_calls,
-		.grants = state->grants,
 		.corrupt_blocks = state->corrupt_blocks & INT64_MAX,
 		.replaces = state->replaces,
 		.unpinned_bytes = state->unpinned_bytes,

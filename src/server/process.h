@@ -141,9 +141,6 @@ struct system_view system_view_read(void *server, struct arena *mem);
 /* Sets the members of `out` that another server's view shows of this one. */
 void system_view_summarize(struct server *s, PbSummary *out, struct arena *mem);
 
-/* Whether an active server does not name its release, as those of 0.5.0 and those that do not answer. */
-bool system_view_has_old_server(struct server *s);
-
 /* ---- summaries.c ---- */
 
 /* Sets the API's callbacks for what is known by shard, whose context is the server. */

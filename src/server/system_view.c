@@ -63,18 +63,6 @@ static void list_servers(struct server *s, struct system_view *view, struct aren
 	}
 }
 
-bool system_view_has_old_server(struct server *s)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct system_view view = { 0 };
-
-	list_servers(s, &view, mem);
-	for (size_t i = 0; i < view.n_servers; i++)
-		if (!*view.servers[i].version)
-			return true;
-	return false;
-}
-
 static struct worker_view own_worker(struct server *s)
 {
 	struct worker_view view = { .name = "worker inside this server",

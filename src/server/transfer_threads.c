@@ -92,11 +92,6 @@ static void offer_files(void *threads, const struct cid_view *view)
 	copy_relay_add(((struct transfer_threads *)threads)->relay, 0, view->cid, &demand);
 }
 
-static bool has_old_server(void *threads)
-{
-	return system_view_has_old_server(((struct transfer_threads *)threads)->server);
-}
-
 static bool open_offsite(struct server *s, struct transfer_threads *t, struct err *err)
 {
 	const struct config *c = s->config;
@@ -113,7 +108,6 @@ static bool open_offsite(struct server *s, struct transfer_threads *t, struct er
 		.is_shared = s->clustered,
 		.wake = wake_keeper,
 		.found = offer_files,
-		.has_old_server = has_old_server,
 		.ctx = t,
 	};
 
@@ -152,7 +146,6 @@ bool transfer_threads_new(struct server *s, struct transfer_threads **out, struc
 					     .shards = membership_shards(s),
 					     .gateways = make_gateways(s, &t->stopping),
 					     .joins_nodes = s->config->peer.relay,
-					     .default_quota = s->config->owner.quota_bytes,
 					     .stopping = &t->stopping,
 					     .wake = role_pool_wake,
 					     .wake_ctx = t->pools[RELAYING] };

@@ -195,7 +195,7 @@ void holds_encode(const struct holds *h, json_t *body)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
-	/* Without these two sets, a server of an earlier release spares the strays of every node. */
+	/* Stores of earlier releases have these two sets, which nothing reads. */
 	json_object_del(body, "listed");
 	json_object_del(body, "released");
 	json_object_update_new(

@@ -1,7 +1,7 @@
 /*
  * lost_server.h -- remembers that a cluster has lost a server, until as many are active as before.
  *
- * The record is a setting, which older releases ignore.
+ * The record is a setting.
  */
 #pragma once
 

@@ -36,7 +36,7 @@ struct slo_sample { /* all but the copies and `is_refusing` are cumulative since
 	int64_t mono_us;
 	struct metric_histogram pin_latency, assign_latency;
 	uint64_t desired, drifted, recently_drifted; /* copies */
-	bool is_refusing; /* every request; a server of 0.5.0 does not say */
+	bool is_refusing;                            /* every request */
 	uint64_t events[METRIC_PREFIXES];
 	uint64_t requests[METRIC_SERVICES], failures[METRIC_SERVICES];
 };

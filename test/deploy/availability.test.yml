@@ -30,17 +30,6 @@ tests:
       - {alertname: PinfoldNotServing, eval_time: 12m, exp_alerts: []}
       - {alertname: PinfoldNotServing, eval_time: 17m, exp_alerts: *not_serving}
 
-  - name: a server of an older release may still serve
-    interval: 1m
-    input_series:
-      - series: 'server_serving{job="pinfold", instance="new"}'
-        values: 0x10
-      - series: 'cluster_shards_owned{job="pinfold", instance="old"}'
-        values: 64x8 0x3
-    alert_rule_test:
-      - {alertname: PinfoldNotServing, eval_time: 8m, exp_alerts: []}
-      - {alertname: PinfoldNotServing, eval_time: 10m, exp_alerts: *not_serving}
-
   - name: an outage behind a load balancer breaches the objective, and a short one does not
     interval: 1m
     input_series:

@@ -118,12 +118,12 @@ tests:
               description: The scraped servers own 32 shards instead of 64.
               runbook_url: docs/operating/runbooks.md#pinfoldshardsuncovered
 
-  - name: a server of an older release reports no shards
+  - name: a server that is starting reports no shards yet
     interval: 1m
     input_series:
       - series: 'up{job="pinfold", instance="a"}'
         values: 1x15
-      - series: 'up{job="pinfold", instance="old"}'
+      - series: 'up{job="pinfold", instance="b"}'
         values: 1x15
       - series: 'cluster_shards_owned{job="pinfold", instance="a"}'
         values: 32x15

@@ -176,21 +176,6 @@ tests:
         eval_time: 30m
         exp_samples: [{labels: 'slo:persistent_drift_ratio{job="pinfold"}', value: 0.009}]
 
-  - name: a steady flow of removals is no drift on a server of 0.5.0 either, but a surplus that stays is
-    interval: 1m
-    input_series:
-      - series: 'cluster_pin_desired{job="pinfold", instance="a"}'
-        values: 2000x40
-      - series: 'cluster_pin_drifted{job="pinfold", instance="a", reason="surplus"}'
-        values: 29 38 32 40 34 34 38 28 46 40 34 36 30 20 18 26 40x24
-    promql_expr_test:
-      - expr: max_over_time(slo:persistent_drift_ratio[15m])
-        eval_time: 15m
-        exp_samples: [{labels: '{job="pinfold"}', value: 0}]
-      - expr: slo:persistent_drift_ratio
-        eval_time: 30m
-        exp_samples: [{labels: 'slo:persistent_drift_ratio{job="pinfold"}', value: 0.02}]
-
   - name: a stale count is not drift
     interval: 1m
     input_series:

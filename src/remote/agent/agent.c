@@ -109,7 +109,6 @@ static PbWorkerState *read_state(struct agent *a, uint64_t *nodes_hash, struct a
 	state->failing_jobs = grpc_text(job_report_text(&failing, mem), mem);
 	state->name = grpc_text(slice_str(failing.process), mem);
 	state->release = grpc_text(SLICE_LIT(PINFOLD_VERSION), mem);
-	state->takes_repeats = true;
 	state->uses_nats = nats_link_is_up(a->nats);
 	state->fetches = arena_new_array(mem, PbFetch *, state->n_fetches);
 	for (size_t i = 0; i < state->n_fetches; i++) {

@@ -153,7 +153,6 @@ static bool report(struct cluster *cluster, const struct peer_report *node, stru
 	request->compared_at = node->compared_at;
 	request->claim = claim_of(cluster, node->peer_no, mem);
 	request->checked_epoch = node->checked_epoch;
-	request->has_strays = node->has_strays;
 	request->newest_cid = grpc_bytes(node->newest_cid);
 	request->newest_asked_at = node->newest_asked_at;
 	request->time = clock_wall_us(downcast(cluster)->clock);
@@ -184,7 +183,7 @@ static bool report(struct cluster *cluster, const struct peer_report *node, stru
 	}
 	if (*reply->scrub && !scrub_state_parse(slice_str(reply->scrub), &out->scrub, err))
 		return false;
-	if (known && reply->version > 0) {
+	if (known && !reply->outdated) {
 		known->epoch = reply->epoch;
 		known->version = reply->version;
 	}

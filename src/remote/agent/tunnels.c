@@ -26,7 +26,6 @@ struct tunnel { /* a loan or a call */
 	bool is_call, ended; /* ended: its thread has finished */
 	pthread_t thread;
 	struct node_call *call;
-	bool raw; /* otherwise the server takes only whole JSON objects */
 	struct buf body, reply;
 	bool has_body, sending, last;
 	struct delivery_news news; /* of an order DELIVER, which runs as a call without Kubo */
@@ -81,18 +80,6 @@ static void answer_if_due(struct tunnel *t)
 	pthread_cond_broadcast(&t->all->changed);
 }
 
-static int add_bytes(const char *bytes, size_t n, void *buf)
-{
-	buf_add(buf, bytes, n);
-	return 0;
-}
-
-static void add_line(void *lines, const json_t *object)
-{
-	json_dump_callback(object, add_bytes, lines, JSON_COMPACT);
-	buf_add_byte(lines, '\n');
-}
-
 /* Waits until there is something to send or room to receive.  False if the tunnel is closed. */
 static bool await_step(struct tunnel *t, struct kubo_step *step)
 {
@@ -128,10 +115,8 @@ static void return_if_unused(struct tunnel *loan)
 static void *run_call(void *arg)
 {
 	CLEANUP(buf_free) struct buf bytes = { 0 };
-	CLEANUP(buf_free) struct buf lines = { 0 };
 	struct kubo_step step = { .wait_us = STEP_US, .reply = &bytes };
-	struct kubo_objects objects = { add_line, &lines };
-	struct err err = { 0 }, bad_reply;
+	struct err err = { 0 };
 	struct tunnel *t = arg;
 	bool ok = true;
 
@@ -139,13 +124,8 @@ static void *run_call(void *arg)
 		bool has_body = step.body.len > 0;
 
 		ok = node_call_step(t->call, &step, &err);
-		if (!t->raw)
-			ok &= kubo_objects_feed(&objects, buf_slice(&bytes), step.done,
-						ok ? &err : &bad_reply);
-		pass_on(t, t->raw ? &bytes : &lines, has_body && step.body.len == 0);
-		bytes.len = 0;
+		pass_on(t, &bytes, has_body && step.body.len == 0);
 	}
-	kubo_objects_free(&objects);
 	node_call_free(TAKE(t->call));
 	pthread_mutex_lock(&t->all->lock);
 	if (ok && !step.done)
@@ -235,7 +215,6 @@ static struct tunnel *start_call(struct tunnels *all, const PbOrder *order)
 	t = order->idle_us > 0 ? add_tunnel(all, order, use) : NULL;
 	if (!t)
 		return NULL;
-	t->raw = order->raw;
 	t->has_body = request.content_type != NULL;
 	if (loan)
 		nodes_local_join_loan(t->node, loan->node);

@@ -19,7 +19,6 @@ struct remote {
 	struct arena *mem;
 	PbWorkerState *state; /* in `mem`; NULL: none has come */
 	unsigned member;
-	bool hands_over; /* that member passes items on */
 	uint64_t poll;
 	int64_t announce_at, resync_at; /* mono; 0: none */
 	struct outbox outbox;
@@ -257,8 +256,8 @@ void fleet_set_state(struct fleet *f, const PbWorkerState *state)
 /* Whether items that were sent to the worker's previous server will still come here. */
 static bool items_follow(const struct fleet *f, const struct remote *w)
 {
-	return w->member == FLEET_HERE || (w->member != FLEET_NOWHERE && w->hands_over &&
-					   f->options.reaches(f->options.ctx, w->member));
+	return w->member == FLEET_HERE ||
+	       (w->member != FLEET_NOWHERE && f->options.reaches(f->options.ctx, w->member));
 }
 
 bool fleet_attach(struct fleet *f, const PbAttachment *attachment, unsigned member)
@@ -277,7 +276,6 @@ bool fleet_attach(struct fleet *f, const PbAttachment *attachment, unsigned memb
 		announce = w->member != member || now >= w->announce_at;
 		w->poll = attachment->poll;
 		w->member = member;
-		w->hands_over = attachment->hands_over;
 		w->heard_at = now;
 		if (member == FLEET_HERE)
 			w->here_at = now;
@@ -346,7 +344,6 @@ void fleet_announce(struct fleet *f, void (*each)(void *ctx, const PbItem *item)
 
 		attachment.worker = w->id;
 		attachment.poll = w->poll;
-		attachment.hands_over = true;
 		if (w->member == FLEET_HERE)
 			each(ctx, ITEM(ATTACHMENT, attachment, &attachment));
 		if (w->state && was_here_lately(f, w)) {
@@ -365,8 +362,7 @@ static struct fleet_route route_to(const struct remote *w)
 {
 	if (!w)
 		return (struct fleet_route){ .member = FLEET_NOWHERE };
-	return (struct fleet_route){ w->id, w->member, w->state && w->state->uses_nats,
-				     w->state && w->state->takes_repeats };
+	return (struct fleet_route){ w->id, w->member, w->state && w->state->uses_nats };
 }
 
 struct fleet_route fleet_route_of_peer(struct fleet *f, uint32_t peer_no)

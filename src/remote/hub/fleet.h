@@ -58,7 +58,6 @@ struct fleet_route {
 	uint64_t worker; /* 0: none holds the peer */
 	unsigned member; /* that it polls */
 	bool uses_nats;
-	bool takes_repeats; /* of orders */
 };
 
 /* The way to the holder of a peer, and to a worker. */
@@ -100,9 +99,9 @@ bool fleet_progress(struct fleet *fleet, uint32_t peer_no, struct slice cid,
 		    struct kubo_progress *out);
 
 struct fleet_worker {
-	const char *name, *release; /* empty if the worker is of 0.5.0 or earlier */
-	size_t nodes, nodes_up;     /* that it holds */
-	bool is_standby;            /* other workers hold all its nodes */
+	const char *name, *release;
+	size_t nodes, nodes_up; /* that it holds */
+	bool is_standby;        /* other workers hold all its nodes */
 	bool uses_nats;
 };
 

@@ -125,9 +125,7 @@ static bool must_resync(struct fixture *f, uint64_t worker)
 
 static bool attach(struct fixture *f, uint64_t worker, uint64_t poll, unsigned member)
 {
-	return fleet_attach(f->fleet,
-			    &(PbAttachment){ .worker = worker, .poll = poll, .hands_over = true },
-			    member);
+	return fleet_attach(f->fleet, &(PbAttachment){ .worker = worker, .poll = poll }, member);
 }
 
 static void attach_here(struct fixture *f, uint64_t worker)
@@ -260,9 +258,6 @@ static void a_worker_resynchronises_if_its_items_may_not_follow(void **state)
 	struct fixture *f = *state;
 
 	attach_here(f, 1);
-	assert_true(fleet_attach(f->fleet, &(PbAttachment){ .worker = 1, .poll = 2 }, 7));
-	assert_true(attach(f, 1, 3, FLEET_HERE)); /* from a server of an earlier release */
-	assert_true(must_resync(f, 1));
 	assert_true(attach(f, 1, 4, 7));
 	assert_true(attach(f, 1, 4, FLEET_HERE)); /* repeated by a load balancer */
 	assert_true(must_resync(f, 1));

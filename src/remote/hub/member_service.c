@@ -122,8 +122,6 @@ static bool deliver(struct grpc_call *call, struct err *err UNUSED)
 		if (batch->sender < MEMBERS_MAX) /* it may have restarted */
 			hub_greet(hub, batch->sender);
 	}
-	if (!batch->greets && batch->sender < MEMBERS_MAX) /* it is of an earlier release */
-		hub->greeted |= UINT64_C(1) << batch->sender;
 	for (size_t i = 0; i < batch->n_items; i++)
 		take_item(hub, batch->items[i], batch->sender, call->mem);
 	return reply_nothing(call);

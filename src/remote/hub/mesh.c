@@ -71,7 +71,6 @@ static void *run_link(void *arg)
 		arena_reset(mem);
 		batch = outbox_take(&link->outbox, mem);
 		batch->sender = link->mesh->self;
-		batch->greets = true;
 		link->sending = true;
 		pthread_mutex_unlock(lock);
 		ok = deliver(link, batch, mem, &err);

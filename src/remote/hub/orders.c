@@ -45,8 +45,7 @@ static void await_answer(struct hub *hub, struct open_order *open, int64_t until
 	       fleet_lists_peer(hub->fleet, open->order->worker, open->order->peer)) {
 		if (open->node && node_link_is_cancelled(open->node))
 			return;
-		if (now >= repeat_at &&
-		    fleet_route_of_worker(hub->fleet, open->order->worker).takes_repeats) {
+		if (now >= repeat_at) {
 			(void)hub_route_order(hub, open->order);
 			repeat_at = now + REPEAT_US;
 		}

@@ -106,7 +106,6 @@ static PbOrder next_order(struct remote_call *call, const struct kubo_step *step
 		order.command = grpc_cstr(call->request.command);
 		order.content_type = grpc_cstr(call->request.content_type);
 		order.idle_us = call->request.idle_us;
-		order.raw = true;
 		order.loan = link->loan;
 	}
 	if (!call->sending)
@@ -182,7 +181,6 @@ static bool hold(struct remote_link *link)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	PbOrder order = order_on(link, ORDER_KIND(LEND), new_handle(link->hub));
 	const PbAnswer *answer;
-	struct worker_node node;
 
 	order.idle_us = HOLD_US;
 	answer = hub_ask(link->hub, &order, mem);
@@ -191,8 +189,6 @@ static bool hold(struct remote_link *link)
 	if (!answer || !answer->result)
 		return false;
 	snprintf(link->base.pin_name, sizeof(link->base.pin_name), "%s", answer->pin_name);
-	if (fleet_node(link->hub->fleet, link->peer_no, &node) && !node.grants)
-		return true;
 	link->is_renewed = true;
 	pthread_mutex_lock(&link->hub->lock);
 	link->renew_at = clock_mono_us(link->hub->options.clock) + RENEW_US;

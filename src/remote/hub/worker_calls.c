@@ -47,11 +47,16 @@ static bool check_cid(ProtobufCBinaryData bytes, struct err *err)
 
 /* ---- nodes ---- */
 
+static bool require_claim(uint32_t peer_no, const PbPeerClaim *claim, struct err *err)
+{
+	return claim ||
+	       err_set(err, ERR_DENIED, "the worker has not named the peer id of node %u", peer_no);
+}
+
 static bool is_current(struct worker_call *call, uint32_t peer_no, const PbPeerClaim *claim,
 		       bool *current, struct err *err)
 {
-	*current = true;
-	return !claim ||
+	return require_claim(peer_no, claim, err) &&
 	       claim_is_current(call->docs.store, peer_no, slice_str(claim->peer_id), current, err);
 }
 
@@ -64,8 +69,7 @@ static bool check_peer(struct worker_call *call, uint32_t peer_no, const PbPeerC
 		return false;
 	if (!current)
 		return claim_refuse(peer_no, err);
-	return call->authorize(call->ctx, peer_no,
-			       !claim && use == PEER_USE_SERVE ? PEER_USE_UNCLAIMED : use, err);
+	return call->authorize(call->ctx, peer_no, use, err);
 }
 
 /* It precedes check_peer(), because a restored store may have lost the peer or its binding. */
@@ -74,8 +78,8 @@ static bool detect_restore(struct worker_call *call, const PbPeerClaim *in, stru
 {
 	struct peer_id peer;
 
-	if (!in)
-		return true;
+	if (!require_claim(claim.peer_no, in, err))
+		return false;
 	if (in->epoch > (uint64_t)TIME_MAX)
 		return err_set(err, ERR_INVALID,
 			       "the worker names an epoch that no store can have");
@@ -134,7 +138,7 @@ static uint64_t bounded(uint64_t bytes)
 }
 
 /* By this server's clock, because the worker's may be wrong.  0 keeps the stored time of a node that
- * is down.  A worker of an earlier release does not say its time. */
+ * is down. */
 static int64_t last_seen_of(const PbNodeReport *in, int64_t now_us)
 {
 	const int64_t age =
@@ -161,7 +165,6 @@ static struct peer_report report_of(struct worker_call *call, const PbNodeReport
 		.last_seen = last_seen_of(in, clock_wall_us(call->docs.clock)),
 		.compared_at = in->compared_at,
 		.checked_epoch = in->checked_epoch,
-		.has_strays = in->has_strays,
 		.other_clock = elsewhere ? in->time : 0,
 		.peers_mem = in->wants_peers ? call->mem : NULL,
 	};
@@ -183,23 +186,11 @@ static bool check_claim(struct worker_call *call, const PbNodeReport *in, bool *
 	*outdated = !current;
 	if (!current || check_peer(call, in->peer, in->claim, PEER_USE_SERVE, err))
 		return true;
-	if (err->code != ERR_DENIED || !in->claim ||
+	if (err->code != ERR_DENIED ||
 	    !recovery_read(&call->docs, call->mem, &holds, &(struct err){ 0 }))
 		return false;
 	*outdated = holds.epoch != in->claim->epoch; /* the binding is newer than the backup */
 	return *outdated;
-}
-
-/* A worker of an earlier release knows no epoch, so any check after the restore counts. */
-static bool infer_check(struct worker_call *call, struct peer_report *report, struct err *err)
-{
-	struct holds holds;
-
-	if (!recovery_read(&call->docs, call->mem, &holds, err))
-		return false;
-	report->checked_epoch = report->compared_at > (int64_t)holds.epoch ? holds.epoch : 0;
-	report->has_strays = true;
-	return true;
 }
 
 static bool read_blocks_report(struct worker_call *call, const PbNodeReport *in,
@@ -238,7 +229,6 @@ static bool call_report(struct worker_call *call, struct err *err)
 	if (outdated)
 		return reply_with(call, &out->base);
 	if (!check_report(in, clock_wall_us(call->docs.clock), err) ||
-	    (!in->claim && !infer_check(call, &report, err)) ||
 	    !read_blocks_report(call, in, &report, err) ||
 	    !cluster_report(call->cluster, &report, &reply, err))
 		return false;
@@ -248,8 +238,6 @@ static bool call_report(struct worker_call *call, struct err *err)
 	out->sharer = reply.sharer;
 	if (in->wants_scrub)
 		out->scrub = grpc_text(scrub_state_text(&reply.scrub, call->mem), call->mem);
-	if (!in->claim)
-		return reply_with(call, &out->base);
 	/* Only a durable version can prove later that the store went back. */
 	out->epoch = reply.epoch;
 	out->version = reply.version;

@@ -13,7 +13,6 @@ enum peer_use {
 	PEER_USE_JOIN,      /* the caller has just been given the number */
 	PEER_USE_INTRODUCE, /* a standby may do this too */
 	PEER_USE_SERVE,
-	PEER_USE_UNCLAIMED, /* as PEER_USE_SERVE, by a worker that does not name the peer id */
 };
 
 struct worker_call {

@@ -79,23 +79,6 @@ static bool was_restored(struct grpc_call *call, bool *restored, struct err *err
 	return true;
 }
 
-/* A worker of an earlier release names its peer ids only in its state.  Once the store has been
- * restored, a number counts only if take_state() has accepted it. */
-static bool check_listed(struct grpc_call *call, uint32_t peer_no, struct err *err)
-{
-	const struct worker_caller *caller = call->caller;
-	bool restored;
-
-	if (fleet_lists_peer(((struct hub *)call->ctx)->fleet, caller->id, peer_no))
-		return true;
-	return was_restored(call, &restored, err) &&
-	       (!restored ||
-		err_set(err, ERR_DENIED,
-			"the store was restored, and number %u is not confirmed for this "
-			"worker; restart the worker if this persists",
-			peer_no));
-}
-
 static bool authorize(void *ctx, uint32_t peer_no, enum peer_use use, struct err *err)
 {
 	struct grpc_call *call = ctx;
@@ -111,8 +94,7 @@ static bool authorize(void *ctx, uint32_t peer_no, enum peer_use use, struct err
 			peer_no);
 	if (use == PEER_USE_JOIN)
 		return binding_claim(&docs, peer_no, caller->credential, err);
-	if (!check_binding(call, peer_no, err) ||
-	    (use == PEER_USE_UNCLAIMED && !check_listed(call, peer_no, err)))
+	if (!check_binding(call, peer_no, err))
 		return false;
 	return use == PEER_USE_INTRODUCE ||
 	       (!hub_is_local_peer(hub, peer_no) &&
@@ -150,15 +132,13 @@ static bool take_message(struct grpc_call *call, struct slice json, struct err *
 			       "the server does not accept %s messages from a worker",
 			       bus_topic_name(msg.topic));
 	sender = msg.topic == BUS_PIN_STATUS ? msg.peer_no : msg.confirm.sender;
-	if (!check_binding(call, sender, err) ||
-	    (msg.sender_id.len == 0 && !check_listed(call, sender, err)) ||
-	    !claim_check_message(&docs, &msg, err))
+	if (!check_binding(call, sender, err) || !claim_check_message(&docs, &msg, err))
 		return false;
 	hub_route(hub, &msg);
 	return true;
 }
 
-/* A number that belongs to another peer id proves a restore, even from a worker that makes no claims. */
+/* A number that belongs to another peer id proves a restore. */
 static bool check_node(struct grpc_call *call, const PbNodeState *node, struct err *err)
 {
 	const struct documents docs = documents_of(call);
@@ -290,7 +270,6 @@ static bool poll_items(struct grpc_call *call, struct err *err UNUSED)
 
 	attachment->worker = ((const struct worker_caller *)call->caller)->id;
 	attachment->poll = ((const PbNumber *)call->request)->number;
-	attachment->hands_over = true;
 	if (fleet_attach(hub->fleet, attachment, FLEET_HERE))
 		hub_broadcast(hub, ITEM(ATTACHMENT, attachment, attachment));
 	batch = fleet_take(hub->fleet, attachment->worker, call->mem);

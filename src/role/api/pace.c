@@ -26,7 +26,7 @@ struct pace {
 	struct source sources[PACE_HERE + 1];
 };
 
-/* Messages without an owner, such as the reports of earlier workers, delay nobody. */
+/* Messages without an owner delay nobody. */
 struct slice_list pace_owners_behind(const struct map *by_owner, size_t total, size_t limit,
 				     struct arena *mem)
 {

@@ -69,9 +69,6 @@ bool check_offsite(struct check_step *step, struct err *err)
 				     (struct subject){ .type = SUBJECT_OWNER,
 						       .id = status.over_quota_owners.at[i],
 						       .owner = status.over_quota_owners.at[i] });
-	add_count(step, ATTENTION_OFFSITE_FAILING, status.totals.pins[OFFSITE_OVER_QUOTA],
-		  "A server of 0.5.0 writes nothing for an owner over its quota. Upgrade that "
-		  "server.");
 	add_count(step, ATTENTION_OFFSITE_OTHER_ZONE, status.totals.pins[OFFSITE_OTHER_ZONE], NULL);
 	add_backlog(step, &status);
 	return true;

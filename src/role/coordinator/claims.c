@@ -111,10 +111,11 @@ static bool check_report(const struct documents *docs, const struct bus_msg *msg
 bool claim_check_message(const struct documents *docs, const struct bus_msg *msg, struct err *err)
 {
 	uint32_t sender = msg->topic == BUS_PIN_STATUS ? msg->peer_no : msg->confirm.sender;
-	bool current = true;
+	bool current;
 
-	if (msg->sender_id.len > 0 &&
-	    !claim_is_current(docs->store, sender, msg->sender_id, &current, err))
+	if (msg->sender_id.len == 0)
+		return err_set(err, ERR_INVALID, "the message has no sender_id");
+	if (!claim_is_current(docs->store, sender, msg->sender_id, &current, err))
 		return false;
 	if (!current)
 		return claim_refuse(sender, err);

@@ -50,7 +50,6 @@ struct peer_report { /* the worker's half of a peer's row */
 	/* Not stored in the row: */
 	uint64_t
 		checked_epoch; /* in which all the node's pins became known to the store; 0: none */
-	bool has_strays;       /* at that check; for servers of earlier releases */
 	struct slice newest_cid; /* of the newest request that was assigned since the last report */
 	int64_t newest_asked_at;
 	int64_t other_clock; /* the time on the worker's machine if that is another one, or 0 */
@@ -68,8 +67,7 @@ struct peer_reply {
 	uint64_t version;         /* of the report */
 	bool outdated;            /* the number is no longer this node's, and nothing was stored */
 	struct scrub_state scrub; /* if it was asked for; zero: none */
-	uint32_t *
-		peers; /* the other ones that are alive; none from a server of an earlier release */
+	uint32_t *peers;          /* the other ones that are alive */
 	size_t n_peers;
 	uint32_t
 		sharer; /* with those: a node that shares its block store, by `node check`; 0: none */
@@ -100,7 +98,7 @@ bool cluster_assignment(struct cluster *cluster, struct slice cid, uint32_t peer
 bool cluster_owner_bound(struct cluster *cluster, struct slice owner, unsigned *out,
 			 struct err *err) MUST_CHECK;
 
-/* allowance_read(), for a fetch on that peer.  It fails on a server of an earlier release. */
+/* allowance_read(), for a fetch on that peer. */
 bool cluster_allowance(struct cluster *cluster, uint32_t peer_no, struct slice cid, uint64_t needed,
 		       struct allowance *out, struct err *err) MUST_CHECK;
 

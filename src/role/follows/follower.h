@@ -1,9 +1,8 @@
 /*
  * follower.h -- the role that visits follows when they are due.
  *
- * Every server scans the whole schedule, and leases decide which one visits a follow.  Shards are not
- * used, because a server of an earlier release may own some.  Scans take at most a tenth of one
- * thread's time.  A visit waits for a node, so several threads step one follower.  Owners take turns,
+ * Every server scans the whole schedule, and leases decide which one visits a follow.  Scans take
+ * at most a tenth of one thread's time.  A visit waits for a node, so several threads step one follower.  Owners take turns,
  * and each may occupy only some of the threads (rule R15).
  */
 #pragma once

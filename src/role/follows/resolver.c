@@ -10,7 +10,6 @@
 struct candidates {
 	uint32_t *peers;
 	size_t n, cap;
-	bool outdated; /* a node is up, but its worker lacks the commands */
 };
 
 static struct candidates candidates_of(struct nodes *nodes, struct arena *mem)
@@ -20,9 +19,6 @@ static struct candidates candidates_of(struct nodes *nodes, struct arena *mem)
 
 	for (unsigned i = 0; nodes_at(nodes, i, &node); i++) {
 		if (node.state != NODE_UP || node.peer_no == 0)
-			continue;
-		c.outdated |= !node.scrubs;
-		if (!node.scrubs)
 			continue;
 		c.peers = arena_grow(mem, c.peers, c.n, &c.cap, sizeof(*c.peers));
 		c.peers[c.n++] = node.peer_no;
@@ -127,12 +123,7 @@ bool name_resolver_resolve(void *resolver, const struct ipns_name *name, struct 
 {
 	CLEANUP(attempts_end) struct attempts a = attempts_begin(resolver, mem);
 
-	*out = (struct resolution){
-		.error = "no node is available to resolve the name",
-		.detail = a.candidates.outdated
-				  ? "workers of an earlier release cannot resolve names"
-				  : NULL,
-	};
+	*out = (struct resolution){ .error = "no node is available to resolve the name" };
 	if (!refuse_denied_name(resolver, name, out, err))
 		return false;
 	while (out->error && !out->refused && attempts_next(&a))

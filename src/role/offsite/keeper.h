@@ -30,7 +30,6 @@ struct keeper_options { /* what it points to outlives the keeper */
 	void (*wake)(void *ctx); /* the threads that scan and work */
 	/* The files of a CID were found, and may be what a copy waits for. */
 	void (*found)(void *ctx, const struct cid_view *view);
-	bool (*has_old_server)(void *ctx); /* whether a server of 0.5.0 may be active */
 	void *ctx;
 };
 

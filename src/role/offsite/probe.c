@@ -28,8 +28,6 @@ static bool read_store(struct keeper *k, struct arena *mem, struct findings *out
 	out->epoch = holds.epoch;
 	if (awaits_finish)
 		out->move_hold = "`pinfold migrate finish`";
-	else if (out->folder.is_inherited && o->has_old_server(o->ctx))
-		out->move_hold = "all servers to answer, and to be newer than 0.5.0";
 	return true;
 }
 

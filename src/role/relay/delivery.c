@@ -60,21 +60,17 @@ bool delivery_is_possible(struct nodes *nodes, uint32_t target, struct relay_pla
 bool delivery_begin(const struct delivery *d, const struct copy *copy, struct intake *out,
 		    struct err *err)
 {
-	struct worker_node node;
-
-	*out = (struct intake){
-		.delivery = d,
-		.import = { .link = nodes_link(d->options->nodes, d->target, NODE_HOLD) },
-		.mode = (enum pin_mode)copy->mode,
-		.is_repair = copy_is_damaged(copy),
-		.has_old_worker = !nodes_get(d->options->nodes, d->target, &node) || !node.grants,
-		.allowance = UINT64_MAX,
-		.granted_bytes = UINT64_MAX
-	};
+	*out = (struct intake){ .delivery = d,
+				.import = { .link = nodes_link(d->options->nodes, d->target,
+							       NODE_HOLD) },
+				.mode = (enum pin_mode)copy->mode,
+				.is_repair = copy_is_damaged(copy),
+				.allowance = UINT64_MAX,
+				.granted_bytes = UINT64_MAX };
 	if (!out->import.link)
 		return err_set(err, ERR_UNAVAILABLE,
 			       "its node is down, collects garbage or cannot write");
-	return out->has_old_worker || intake_ask(out, 0, err) || out->failure.code != ERR_NONE;
+	return intake_ask(out, 0, err) || out->failure.code != ERR_NONE;
 }
 
 bool delivery_end(struct delivery *d, struct intake *in, bool is_whole, struct err *err)
@@ -84,15 +80,11 @@ bool delivery_end(struct delivery *d, struct intake *in, bool is_whole, struct e
 	/* The other sources begin at the root again. */
 	d->result.has_progress = in->new_bytes > 0 && d->uses_gateways;
 	if (ok && is_whole) {
-		ok = !in->has_old_worker || old_worker_pin(in, err);
-		d->result.outcome = ok ? DELIVERY_DONE : DELIVERY_LATER;
+		d->result.outcome = DELIVERY_DONE;
 	} else if (!ok) {
 		*err = in->failure;
 		ok = err->code == ERR_EXHAUSTED; /* the worker reports a limit */
 	}
 	node_link_free(TAKE(in->import.link));
-	if (in->has_old_worker && in->is_repair && in->new_bytes > 0)
-		(void)nodes_verify(d->options->nodes, d->target,
-				   &(struct verify_order){ .cid = cid_slice(&d->cid) });
 	return ok;
 }

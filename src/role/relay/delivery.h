@@ -2,7 +2,7 @@
  * delivery.h -- brings one copy to its node through the server.
  *
  * The target is held like that of an upload.  Its worker grants the bytes that may be imported, and pins the root when
- * it hears that all blocks are there.  Only for a worker of release 0.5.0 does the server do both itself (old_worker.c).
+ * it hears that all blocks are there.
  */
 #pragma once
 
@@ -19,7 +19,6 @@ struct relay_options {
 	struct gateways *gateways;
 	struct objects *offsite;
 	bool joins_nodes; /* peer.relay */
-	uint64_t default_quota;
 	const atomic_bool *stopping;
 	void (*wake)(void *ctx); /* the threads of the relay */
 	void *wake_ctx;
@@ -67,11 +66,3 @@ bool delivery_begin(const struct delivery *d, const struct copy *copy, struct in
 
 /* Stores the rest, tells the worker, and releases the target.  It reports a failure of the intake. */
 bool delivery_end(struct delivery *d, struct intake *in, bool is_whole, struct err *err) MUST_CHECK;
-
-/* ---- old_worker.c ---- */
-
-/* Sets the one grant of a delivery. */
-bool old_worker_grant(struct intake *in, struct err *err) MUST_CHECK;
-
-/* Pins the root of a DAG that is whole. */
-bool old_worker_pin(const struct intake *in, struct err *err) MUST_CHECK;

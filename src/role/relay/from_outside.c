@@ -191,7 +191,6 @@ static bool read_gateways(const struct sources *s, struct intake *in,
 static bool read_sources(struct delivery *d, struct sources *sources, struct intake *in)
 {
 	if (in->failure.code != ERR_NONE ||
-	    (in->has_old_worker && !old_worker_grant(in, &in->failure)) ||
 	    !store_deny_list_used(d->options->docs.store, &in->screens_blocks, &in->failure))
 		return false;
 	return d->uses_gateways ? read_gateways(sources, in, &d->result)

@@ -15,8 +15,7 @@ static bool stop(struct intake *in, const struct err *err)
 	return false;
 }
 
-static bool tell_worker(struct intake *in, const struct cid *cid, enum confirm_check check,
-			struct err *err)
+static bool offer_block(struct intake *in, const struct cid *cid, struct err *err)
 {
 	const struct delivery *d = in->delivery;
 	const struct bus_msg msg = { .topic = BUS_PIN_CONFIRM,
@@ -25,7 +24,7 @@ static bool tell_worker(struct intake *in, const struct cid *cid, enum confirm_c
 				     .confirm = { .token = CONFIRM_UNASKED,
 						  .sender = d->target,
 						  .kind = CONFIRM_PRESENT,
-						  .check = (uint8_t)check } };
+						  .check = CONFIRM_BLOCK } };
 
 	return bus_publish(d->options->bus, &msg, 1, err) || stop(in, err);
 }
@@ -41,8 +40,6 @@ static bool send_news(struct intake *in, struct delivery_news news, uint64_t *gr
 	news.pause_us = in->pause_us;
 	in->reported_bytes = in->new_bytes;
 	in->pause_us = 0;
-	if (in->has_old_worker)
-		return news.new_bytes == 0 || tell_worker(in, &news.cid, CONFIRM_PIN, err);
 	if (news.new_bytes == 0 && news.pause_us == 0 && !(news.asks || news.is_whole))
 		return true;
 	return node_link_deliver(in->import.link, &news, granted, err) || stop(in, err);
@@ -176,7 +173,7 @@ bool intake_find(struct intake *in, const struct cid *cid, struct buf *out, bool
 /* Kubo never overwrites a block, and a worker deletes a corrupt one only if a good one exists (rule R17). */
 static bool vouch(struct intake *in, const struct cid *cid, struct err *err)
 {
-	return !block_can_check(cid) || tell_worker(in, cid, CONFIRM_BLOCK, err);
+	return !block_can_check(cid) || offer_block(in, cid, err);
 }
 
 static bool screen(struct intake *in, const struct cid *cid, struct err *err)

@@ -11,8 +11,7 @@ struct intake {
 	const struct delivery *delivery;
 	struct node_import import; /* its link holds the target */
 	enum pin_mode mode;
-	bool is_repair; /* the target may have corrupt blocks */
-	bool has_old_worker;
+	bool is_repair;                    /* the target may have corrupt blocks */
 	uint64_t allowance, granted_bytes; /* up to which `dag_bytes` and `new_bytes` may grow */
 	bool screens_blocks;               /* against the deny list */
 	const struct relay_demand *fetched_for; /* of a fetch from gateways; otherwise NULL */

@@ -100,14 +100,9 @@ bool confirm_expired(const struct node *node, const struct task *task)
 bool confirm_lacks_read(const struct task *task, const struct unpin_check *check,
 			struct witness *sole)
 {
-	/* A server of an earlier release does not say which of the confirmed copies still count. */
-	const bool named = check->n_witnesses > 0;
-
-	if (!task->confirmation || task->confirmation->whole)
+	if (!task->confirmation || task->confirmation->whole || check->n_witnesses != 1)
 		return false;
-	if ((named ? check->n_witnesses : check->n_confirmed) != 1)
-		return false;
-	*sole = named ? check->witnesses[0] : check->confirmed[0];
+	*sole = check->witnesses[0];
 	return true;
 }
 
@@ -175,8 +170,6 @@ static void take_reply(struct node *node, const struct bus_msg *msg)
 	struct task *task = journal_find(&node->journal, msg->cid);
 	struct confirmation *c = task ? task->confirmation : NULL;
 
-	if (task && msg->confirm.token == CONFIRM_UNASKED && msg->confirm.check == CONFIRM_PIN)
-		task_tell(node, task, EVENT(IMPORTED));
 	sharing_take_reply(node, msg);
 	if (sources_take_reply(node, msg) || !c || c->token != msg->confirm.token)
 		return;

@@ -361,7 +361,6 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.last_seen = not_after_now(node, &node->last_seen),
 		.compared_at = not_after_now(node, &node->compared_at),
 		.checked_epoch = node->checked ? node->epoch : 0,
-		.has_strays = node->has_strays,
 		.newest_cid = cid_slice(&node->newest_cid),
 		.newest_asked_at = node->newest_asked_at,
 		.scrub = node->scrub.loaded && node->scrub.changed ? &node->scrub.state : NULL,
@@ -376,13 +375,11 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 	};
 	if (!cluster_report(w->options.cluster, &report, &reply, err))
 		return false;
-	/* A server of an earlier release knows no epoch, and gives no version. */
-	if (reply.outdated ||
-	    (reply.version > 0 && node->knows_epoch && reply.epoch != node->epoch)) {
+	if (reply.outdated || (node->knows_epoch && reply.epoch != node->epoch)) {
 		rejoin(node);
 		return true;
 	}
-	if (reply.version > 0 && !node->knows_epoch) {
+	if (!node->knows_epoch) {
 		node->knows_epoch = true;
 		node->epoch = reply.epoch;
 		if (node->epoch > 0)

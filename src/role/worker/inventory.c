@@ -65,7 +65,6 @@ struct inventory {
 	uint64_t held_bytes;  /* of the rows; blocks that copies share count for each */
 	bool has_unmeasured;
 	uint64_t epoch;    /* of the store when it began */
-	bool has_strays;   /* a pin under our name is not desired */
 	bool has_unknown;  /* the store did not know that such a pin is there */
 	unsigned pb;       /* compared up to this bucket, and in it ... */
 	struct cid after;  /* ... up to this CID */
@@ -347,7 +346,6 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 		return report_surplus(node, cid, copy_version(&msg.copy), err);
 	if (!msg.copy.desired && copy_was_found(&msg.copy))
 		measure_stray(node, cid, &msg.copy);
-	node->inventory->has_strays |= !msg.copy.desired;
 	node->inventory->has_unknown |= !msg.copy.desired && copy_settled(&msg.copy);
 	if (!msg.copy.desired && copy_settled(&msg.copy) && !journal_is_full(node))
 		node_assign(node, &msg, 0);
@@ -456,7 +454,6 @@ static void conclude(struct node *node)
 	/* Reports may be lost, so only a check that finds nothing new is complete. */
 	if (!node->checked && inv->epoch == node->epoch && !inv->has_unknown) {
 		node->checked = node->epoch > 0;
-		node->has_strays = inv->has_strays;
 	}
 	jobs_clear(node->worker->jobs, node_job(node, JOB_INVENTORY));
 	verify_compared(node, true, inv->n);
@@ -695,7 +692,6 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 			inv->held_bytes += rows[i].size;
 			inv->has_unmeasured |= rows[i].size == 0;
 		}
-		inv->has_strays |= !rows[i].desired && is_listed(inv, rows[i].cid);
 		inv->pb = rows[i].pb;
 		inv->after.len = (uint8_t)rows[i].cid.len;
 		memcpy(inv->after.bytes, rows[i].cid.ptr, inv->after.len);

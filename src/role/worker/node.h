@@ -101,9 +101,9 @@ struct node {
 
 	/* restores */
 	bool knows_epoch;
-	uint64_t epoch;           /* of the store; another one makes the node join again */
-	bool checked, has_strays; /* as in struct peer_report */
-	struct cid newest_cid;    /* likewise */
+	uint64_t epoch;        /* of the store; another one makes the node join again */
+	bool checked;          /* as in struct peer_report */
+	struct cid newest_cid; /* likewise */
 	int64_t newest_asked_at;
 
 	/* assignments */

@@ -98,8 +98,7 @@ bool sources_take_reply(struct node *node, const struct bus_msg *msg)
 		s->unanswered--;
 		s->give_up_at = node_mono_us(node) + REPLY_TIMEOUT_US;
 	}
-	/* A worker of an earlier release has looked for a pin, and has not read the block. */
-	if (msg->confirm.kind != CONFIRM_PRESENT || msg->confirm.check != CONFIRM_BLOCK)
+	if (msg->confirm.kind != CONFIRM_PRESENT)
 		return true;
 	for (size_t i = 0; i < s->n_blocks; i++)
 		if (slice_eq(cid_slice(&s->blocks[i]), msg->cid))

@@ -180,19 +180,16 @@ struct worker_node { /* a copy, for status pages and metrics */
 	int64_t gc_at;         /* wall; end of the last collection, 0 = none since the start */
 	uint64_t gc_collected; /* blocks it removed */
 	bool gc_failed;        /* it failed or was abandoned */
-	char gc_error[JOB_REASON_MAX + 1]; /* why; empty from a worker of an earlier release */
+	char gc_error[JOB_REASON_MAX + 1]; /* why */
 	bool gc_postponed;                 /* the next one waits for a fetch */
 	struct verification verification;
-	bool scrubs;                  /* false: its worker is of an earlier release */
 	struct scrub_counts scrubbed; /* since the start */
 	uint64_t corrupt_blocks;      /* ever found */
 	unsigned damaged;             /* copies that wait for their repair */
 	unsigned missing;             /* lost pins that are not fetched or marked as damaged yet */
 	bool disk_full;
-	bool cannot_write;     /* for that or another reason; it reports no free space meanwhile */
-	bool is_faulty;        /* it fails the test of some command */
-	bool takes_many_calls; /* false: its worker is of an earlier release */
-	bool grants;           /* likewise; see worker_ask_grant() */
+	bool cannot_write; /* for that or another reason; it reports no free space meanwhile */
+	bool is_faulty;    /* it fails the test of some command */
 	struct store_ids other_stores; /* whose pins the last inventory check has found */
 	uint32_t replaces; /* the peer that answered at this URL before; 0: none since the start */
 	uint64_t unpinned_bytes; /* at least so many, at the last comparison; 0: none or unknown */

@@ -310,7 +310,7 @@ bool follows_listed_owners(const struct documents *docs, const struct ipns_name 
 	return true;
 }
 
-/* A server of 0.5.0 writes only the listing. */
+/* A store of 0.5.0 has only the listing. */
 bool follows_was_verified(const struct documents *docs, const struct ipns_name *domain, bool *out,
 			  struct err *err)
 {

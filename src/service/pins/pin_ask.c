@@ -614,8 +614,7 @@ static void add_setting(struct buf *b, const struct pin_setting *s, const struct
 	}
 }
 
-/* A call may be repeated on a server of an earlier release, so what such a server accepts must keep
- * its fingerprint. */
+/* Fingerprints are stored, and a call may be repeated after an upgrade, so they must never change. */
 struct slice pin_ask_fingerprint(const struct pin_ask *ask, struct ulid about, uint64_t if_rev,
 				 struct arena *mem)
 {

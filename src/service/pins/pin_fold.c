@@ -212,7 +212,7 @@ static uint64_t add_revision(struct folding *f, struct pin_item *item, const str
 }
 
 /* The item is done, and changes nothing more.  Concurrent revisions are stored as one, so that their
- * combination has an ETag of its own and servers of earlier releases see it too. */
+ * combination has an ETag of its own. */
 static void settle(struct folding *f, struct pin_item *item, const struct request *r)
 {
 	if (r->combined)

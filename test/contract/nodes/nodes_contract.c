@@ -457,8 +457,8 @@ static void the_client_gives_results_in_order(void **state)
 	assert_false(kubo_start(kubo, &(struct kubo_op){ KUBO_PIN_RM, .cid = "held" }, &id, &err));
 }
 
-/* A server of commit 430903fe does not set `raw`, and parses each answer by itself. */
-static const PbAnswer *ask_as_older_server(struct fixture *f, const char *command, uint64_t handle)
+/* Sends an order without the server's own check of the command. */
+static const PbAnswer *ask_directly(struct fixture *f, const char *command, uint64_t handle)
 {
 	struct hub *hub = f->rig->servers[0].hub;
 	PbOrder order = hub_order_for(hub, ORDER_KIND(CALL), f->peer);
@@ -474,32 +474,12 @@ static const PbAnswer *ask_as_older_server(struct fixture *f, const char *comman
 	return answer;
 }
 
-static void a_worker_gives_an_older_server_whole_objects(void **state)
-{
-	const PbAnswer *answer;
-	size_t lines = 0;
-
-	do {
-		answer = ask_as_older_server(*state, "pin/ls?stream=true&type=recursive", 2);
-		assert_true(answer->lines.len == 0 ||
-			    slice_ends_with(grpc_slice(answer->lines), "}\n"));
-		for (size_t i = 0; i < answer->lines.len; i++)
-			lines += answer->lines.data[i] == '\n';
-	} while (!answer->done);
-	assert_int_equal(lines, SCRIPTED_PINS);
-	do
-		answer = ask_as_older_server(*state, "dag/stat?late-error", 4);
-	while (!answer->done);
-	assert_true(answer->refused);
-	assert_string_equal(answer->error, "Kubo: late");
-}
-
 static void a_worker_checks_the_command_itself(void **state)
 {
 	struct fixture *f = *state;
 	unsigned before = f->kubo.collections;
 
-	assert_non_null(strstr(ask_as_older_server(f, "repo/gc?", 6)->error, "cannot make"));
+	assert_non_null(strstr(ask_directly(f, "repo/gc?", 6)->error, "cannot make"));
 	assert_int_equal(f->kubo.collections, before);
 }
 
@@ -519,7 +499,6 @@ int main(int argc, char **argv)
 		cmocka_unit_test(the_worker_answers_the_news_of_a_delivery),
 		cmocka_unit_test(state_and_orders_are_by_peer),
 		cmocka_unit_test(the_client_gives_results_in_order),
-		cmocka_unit_test(a_worker_gives_an_older_server_whole_objects),
 		cmocka_unit_test(a_worker_checks_the_command_itself),
 	};
 

@@ -388,6 +388,7 @@ static void a_sweep_waits_for_queued_reports_but_not_for_long(void **state UNUSE
 		const struct bus_msg msg = { .topic = BUS_PIN_STATUS,
 					     .cid = roles_cid(r, i),
 					     .peer_no = 1,
+					     .sender_id = roles_peer_id(r, 1),
 					     .copy = { .stamp = 1 } };
 
 		assert_true(bus_publish(r->bus, &msg, 1, &err));

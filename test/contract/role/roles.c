@@ -570,6 +570,17 @@ uint64_t roles_entries(struct roles *r)
 	return n;
 }
 
+struct slice roles_peer_id(struct roles *r, uint32_t peer_no)
+{
+	struct err err;
+	const void *row;
+
+	assert_true(store_row(r->store, TABLE_PEERS, &(struct peer_row){ .peer_no = peer_no },
+			      r->mem, &row, &err));
+	assert_non_null(row);
+	return ((const struct peer_row *)row)->peer_id;
+}
+
 struct copy roles_copy(struct roles *r, unsigned n, uint32_t peer_no)
 {
 	struct cid_view view;

@@ -124,5 +124,7 @@ void roles_retry(struct roles *r, const char *owner, struct ulid id);
 enum pin_status roles_status(struct roles *r, const char *owner, struct ulid id, bool *found);
 /* The number of entries in lost+found. */
 uint64_t roles_entries(struct roles *r);
+/* The peer id that a message in the name of this peer must carry. */
+struct slice roles_peer_id(struct roles *r, uint32_t peer_no);
 /* The copy of CID `n` on a peer; all zero if it has none. */
 struct copy roles_copy(struct roles *r, unsigned n, uint32_t peer_no);

@@ -207,6 +207,7 @@ static void send_reply(struct roles *r, struct shrink s, struct bus_confirm quer
 		.topic = BUS_PIN_CONFIRM,
 		.cid = roles_cid(r, 1),
 		.peer_no = query.sender,
+		.sender_id = roles_peer_id(r, s.peer_no),
 		.confirm = { .token = query.token, .sender = s.peer_no, .kind = CONFIRM_PRESENT },
 	};
 	struct err err = { 0 };

@@ -149,6 +149,7 @@ static void a_full_bus_is_not_looked_at_by_who_has_nothing_to_tell(void **state 
 	struct roles *r = start(&(struct roles_options){ .nodes = 1, .bus_queue = 16 });
 	struct bus_msg msg = { .topic = BUS_PIN_STATUS,
 			       .peer_no = PEER,
+			       .sender_id = roles_peer_id(r, PEER),
 			       .copy = { .peer_no = PEER, .state_gen = 1, .stamp = 2 } };
 	const struct node *node = r->worker->nodes[0];
 	struct bus_msg order = { .topic = BUS_PIN_ASSIGN, .peer_no = PEER, .cid = roles_cid(r, 2) };

@@ -98,6 +98,7 @@ static void a_late_report_reveals_a_dag_behind_a_direct_copy(void **state UNUSED
 			  arena_printf(r->mem, "%s", fake_kubo_pin(r->fake, 0, DAG)->name));
 	assert_true(cid_parse(SLICE_LIT(DAG), &cid, NULL, &err));
 	late.cid = cid_slice(&cid);
+	late.sender_id = roles_peer_id(r, 1);
 	assert_true(bus_publish(r->bus, &late, 1, &err));
 	roles_run(r, US_PER_MIN);
 	assert_int_equal(fake_kubo_pin(r->fake, 0, DAG)->type, KUBO_DIRECT);

@@ -546,7 +546,6 @@ bool v1_verify_peer(struct call *c, struct err *err)
 {
 	struct nodes *nodes = c->api->options.nodes;
 	struct verify_order order = { 0 };
-	struct worker_node node;
 	struct peer_row *row;
 	struct slice other;
 
@@ -558,10 +557,6 @@ bool v1_verify_peer(struct call *c, struct err *err)
 		return true;
 	if (!nodes)
 		return reply_error(c, API_UNAVAILABLE, "This server does not manage Kubo nodes.");
-	if (order.deep && nodes_get(nodes, row->peer_no, &node) && !node.scrubs)
-		return reply_error(c, API_CONFLICT,
-				   "The node's worker is of an earlier release and cannot check "
-				   "blocks. Upgrade it first.");
 	if (!nodes_verify(nodes, row->peer_no, &order))
 		return reply_error(c, API_CONFLICT,
 				   "The node is down, or this server has no RPC URL for it.");

@@ -171,8 +171,6 @@ static const char *order_check(struct call *c, const struct owner_pin *pin, cons
 		return "it is not pinned";
 	if (!nodes_get(nodes, copy->peer_no, &node) || node.state != NODE_UP)
 		return "its node is down";
-	if (!node.scrubs)
-		return "its worker is of an earlier release";
 	return nodes_verify(nodes, copy->peer_no,
 			    &(struct verify_order){ .cid = pin->cid, .owner = pin->owner })
 		       ? NULL
