@@ -40,7 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct hub_harness h;
 
 	hub_harness_start(&h);
-	worker.value = slice_str(arena_printf(h.mem, "%s:1", store_id(h.options.store)));
+	worker.value = slice_str(worker_header_text(store_id(h.options.store), 1, h.mem));
 	hub_harness_call(&h, hub_worker_service(h.hub), worker, SLICE_OF(data, size));
 	hub_harness_take(&h, BUS_PIN_REQUEST, check_message);
 	hub_harness_take(&h, BUS_PIN_STATUS, check_message);

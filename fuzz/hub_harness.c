@@ -199,6 +199,8 @@ void hub_harness_call(struct hub_harness *h, struct grpc_service service,
 {
 	const struct http_header headers[] = {
 		{ SLICE_LIT("content-type"), SLICE_LIT(GRPC_CONTENT_TYPE) },
+		{ SLICE_LIT(MEMBER_HEADER),
+		  slice_str(arena_printf(h->mem, "%d", PINFOLD_PROTOCOL)) },
 		credential,
 	};
 	struct grpc_server server;

@@ -1,6 +1,8 @@
 #include "remote/protocol.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 char **pb_texts(struct slice_list list, struct arena *mem)
 {
@@ -195,6 +197,31 @@ void message_continue_trace(const struct bus_msg *msg, struct tracer *tracer)
 
 		span_bind_cid(msg->cid);
 	}
+}
+
+const char *worker_header_text(const char *store_id, int64_t started, struct arena *mem)
+{
+	return arena_printf(mem, "%d:%.32s:%" PRId64, PINFOLD_PROTOCOL, store_id, started);
+}
+
+uint32_t protocol_number_parse(struct slice text, struct arena *mem)
+{
+	char *end;
+	const unsigned long long number = strtoull(grpc_text(text, mem), &end, 10);
+
+	return *end || number > UINT32_MAX ? 0 : (uint32_t)number;
+}
+
+struct worker_header worker_header_parse(struct slice text, struct arena *mem)
+{
+	struct worker_header header = { 0 };
+
+	if (slice_count(text, ':') != 2)
+		return header;
+	header.protocol = protocol_number_parse(slice_cut(&text, ':'), mem);
+	header.store_id = slice_cut(&text, ':');
+	header.started = strtoll(grpc_text(text, mem), NULL, 10);
+	return header;
 }
 
 const char *machine_id(struct arena *mem)

@@ -6,6 +6,7 @@
 
 #include <pinfold/v1/cluster.pb-c.h>
 
+#include "base/protocol_number.h"
 #include "bus/bus.h"
 #include "grpc/wire.h"
 #include "role/worker/worker.h"
@@ -55,6 +56,7 @@ typedef Pinfold__V1__CidCopies PbCidCopies;
 			  .member = (value) })
 
 #define WORKER_HEADER   "pinfold-worker"
+#define MEMBER_HEADER   "pinfold-protocol"
 #define POLL_WAIT_US    (3 * US_PER_S)
 #define STATE_PERIOD_US (3 * US_PER_S)      /* a worker sends its state at least this often */
 #define BATCH_BYTES     ((size_t)768 << 10) /* below the 1 MiB that proxies allow by default */
@@ -62,6 +64,20 @@ typedef Pinfold__V1__CidCopies PbCidCopies;
 #define STATE_BYTES_MAX ((size_t)2 << 20)
 #define REQUEST_MAX     (8 * 1024 * 1024)
 #define QUERY_LIMIT_MAX 65536
+
+struct worker_header {
+	uint32_t protocol; /* 0: it names none */
+	struct slice store_id;
+	int64_t started; /* wall */
+};
+
+/* The value of WORKER_HEADER, which has this program's protocol number. */
+const char *worker_header_text(const char *store_id, int64_t started, struct arena *mem);
+/* A part that is missing or malformed is zero. */
+struct worker_header worker_header_parse(struct slice text, struct arena *mem);
+
+/* The value of MEMBER_HEADER; 0 if it is malformed. */
+uint32_t protocol_number_parse(struct slice text, struct arena *mem);
 
 /* The kernel's boot id, which processes share exactly if they share a clock; "" if it is unknown. */
 const char *machine_id(struct arena *mem);

@@ -118,6 +118,21 @@ static void texts_are_terminated_copies(void **state UNUSED)
 	assert_true(slice_eq(got.at[0], sent[0]) && slice_eq(got.at[1], sent[1]));
 }
 
+static void a_header_without_a_number_has_protocol_0(void **state UNUSED)
+{
+	static const char *const others[] = { "", "1:5", "x:store:5", "4294967297:store:5",
+					      "1:store:5:6" };
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct worker_header header =
+		worker_header_parse(slice_str(worker_header_text("store", 5, mem)), mem);
+
+	assert_int_equal(header.protocol, PINFOLD_PROTOCOL);
+	assert_true(slice_eq_str(header.store_id, "store"));
+	assert_int_equal(header.started, 5);
+	for (size_t i = 0; i < ARRAY_LEN(others); i++)
+		assert_int_equal(worker_header_parse(slice_str(others[i]), mem).protocol, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -125,6 +140,7 @@ int main(void)
 		cmocka_unit_test(unknown_enum_values_and_long_texts_are_bounded),
 		cmocka_unit_test(witnesses_keep_their_generation_and_mode),
 		cmocka_unit_test(texts_are_terminated_copies),
+		cmocka_unit_test(a_header_without_a_number_has_protocol_0),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,7 +17,8 @@
 #include "server/tracing_env.h"
 #include "server/worker_metrics.h"
 
-#define RETRY_US (600 * US_PER_MS)
+#define LOG_PAUSE_US (5 * US_PER_S)
+#define RETRY_US     (600 * US_PER_MS)
 
 struct worker_process {
 	const struct config *config;
@@ -62,9 +63,10 @@ static bool open_uplink(struct worker_process *p, struct err *err)
 
 static bool greet(struct worker_process *p, bool (*stop)(void), struct err *err)
 {
-	int64_t ahead_us;
+	struct err logged = { 0 };
+	int64_t ahead_us, next_log_at = 0;
 
-	for (bool logged = false; !p->welcome; logged = true) {
+	while (!p->welcome) {
 		CLEANUP(arena_free) struct arena *mem = arena_new();
 		const PbWelcome *welcome = uplink_hello(p->uplink, mem, err);
 
@@ -75,8 +77,12 @@ static bool greet(struct worker_process *p, bool (*stop)(void), struct err *err)
 		}
 		if (err->code != ERR_UNAVAILABLE && err->code != ERR_TIMEOUT)
 			return false;
-		if (!logged)
+		if (clock_mono_us(&p->clock) >= next_log_at &&
+		    strcmp(err->text, logged.text) != 0) {
 			log_err(LOG_WARN, err, "waiting for a server");
+			logged = *err;
+			next_log_at = clock_mono_us(&p->clock) + LOG_PAUSE_US;
+		}
 		if (stop())
 			return err_set(
 				err, ERR_CANCELED,

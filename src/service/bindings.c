@@ -28,8 +28,8 @@ static struct doc_name name_of(uint32_t peer_no, struct number_text *scope)
 				  SLICE_LIT("binding") };
 }
 
-static bool check_stored(const struct documents *docs, uint32_t peer_no, const char *credential,
-			 struct err *err)
+bool binding_get(const struct documents *docs, uint32_t peer_no, struct arena *mem,
+		 const char **credential, struct err *err)
 {
 	CLEANUP(json_decref) json_t *body = NULL;
 	struct number_text scope;
@@ -38,6 +38,18 @@ static bool check_stored(const struct documents *docs, uint32_t peer_no, const c
 	if (!documents_get(docs, name_of(peer_no, &scope), &body, err))
 		return false;
 	bound = json_string_value(json_object_get(body, "credential"));
+	*credential = bound ? arena_printf(mem, "%s", bound) : NULL;
+	return true;
+}
+
+static bool check_stored(const struct documents *docs, uint32_t peer_no, const char *credential,
+			 struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const char *bound;
+
+	if (!binding_get(docs, peer_no, mem, &bound, err))
+		return false;
 	if (!bound)
 		return err_set(err, ERR_DENIED,
 			       "node %u is no longer registered to this worker, for example after "

@@ -12,6 +12,10 @@
 bool binding_claim(const struct documents *docs, uint32_t peer_no, const char *credential,
 		   struct err *err) MUST_CHECK;
 
+/* The credential that the peer is bound to, in `mem`; NULL if it is unbound. */
+bool binding_get(const struct documents *docs, uint32_t peer_no, struct arena *mem,
+		 const char **credential, struct err *err) MUST_CHECK;
+
 /* Removes the binding.  Servers notice that within BINDING_CACHE_US. */
 bool binding_remove(const struct documents *docs, uint32_t peer_no, bool *found,
 		    struct err *err) MUST_CHECK;

@@ -94,6 +94,7 @@ service = declare_dependency(
     'pins/pins.c',
     'pins/predecessor.c',
     'recovery.c',
+    'refusals.c',
     'removal.c',
     'removals.c',
     'restored.c',

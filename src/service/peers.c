@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "service/drains.h"
 #include "service/recovery.h"
+#include "service/refusals.h"
 
 #define OUTAGE_MAX_US US_PER_DAY /* a longer silence of most peers is no passing fault */
 
@@ -240,6 +241,34 @@ static bool spare_during_outage(const struct documents *docs, struct peers *peer
 	return true;
 }
 
+/* The node of a refused worker is silent by no fault of its own.  Its grace begins when that worker
+ * stops calling, which leaves the time to upgrade it. */
+static bool spare_refused(const struct documents *docs, const struct health_policy *policy,
+			  struct peers *peers, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const int64_t age_us = REFUSAL_CURRENT_US + policy->down_us + policy->grace_us;
+	struct refusals refusals = { 0 };
+	bool asked = false, is_refused;
+
+	for (size_t i = 0; i < peers->n; i++) {
+		struct place_peer *peer = &peers->at[i];
+
+		if (peer->health != HEALTH_DEAD || peer->wish == PLACE_FORGOTTEN)
+			continue;
+		if (peer->unreachable) /* its worker has seen the node itself fail */
+			continue;
+		if (!asked && !refusals_list(docs, age_us, mem, &refusals, err))
+			return false;
+		asked = true;
+		if (!refusals_cover(docs, refusals, peer->peer_no, &is_refused, err))
+			return false;
+		if (is_refused)
+			peer->health = HEALTH_DOWN;
+	}
+	return true;
+}
+
 /* Any thread may be the only one that sees a peer away, so the watch remembers that for all. */
 static uint64_t count_returns(struct peer_watch *watch, const struct peers *peers)
 {
@@ -289,6 +318,8 @@ static bool complete_all(struct store *store, struct peer_watch *watch, struct p
 	const struct documents docs = { .store = store, .clock = watch->clock };
 
 	if (watch->policy.spares_majority && !spare_during_outage(&docs, all, err))
+		return false;
+	if (!spare_refused(&docs, &watch->policy, all, err))
 		return false;
 	all->returns = count_returns(watch, all);
 	return drains_load(&docs, all->at, all->n, err);

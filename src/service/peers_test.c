@@ -9,7 +9,9 @@
 
 #include "base/attr.h"
 #include "base/rand.h"
+#include "service/bindings.h"
 #include "service/recovery.h"
+#include "service/refusals.h"
 #include "service/store_test.h"
 
 struct world {
@@ -218,6 +220,34 @@ static void a_clock_in_doubt_does_not_end_that_day(void **state)
 	assert_int_equal(look(w), HEALTH_DOWN);
 }
 
+static void refuse_for(struct world *w, const char *credential, int64_t us)
+{
+	const struct documents docs = { .store = w->s.store, .clock = &w->s.clock };
+	struct worker_refusal refusal = { .credential = credential, .address = "192.0.2.1" };
+	struct err err;
+
+	for (const int64_t end = w->s.now + us; w->s.now < end; watch_for(w, REFUSAL_WRITE_US)) {
+		refusal.at_us = w->s.now;
+		assert_true(refusals_put(&docs, &refusal, &err));
+	}
+}
+
+static void the_grace_of_a_node_begins_when_its_refused_worker_stops(void **state)
+{
+	struct world *w = *state;
+	const struct documents docs = { .store = w->s.store, .clock = &w->s.clock };
+	struct err err;
+
+	assert_true(binding_claim(&docs, w->peer_no, "key:ours", &err));
+	lively(w);
+	refuse_for(w, "key:ours", US_PER_H);
+	assert_int_equal(look(w), HEALTH_DOWN);
+	refuse_for(w, "key:another", policy.down_us + policy.grace_us);
+	assert_int_equal(look(w), HEALTH_DOWN);
+	refuse_for(w, "key:another", REFUSAL_CURRENT_US);
+	assert_int_equal(look(w), HEALTH_DEAD);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -230,6 +260,7 @@ int main(void)
 		T(what_changed_while_nobody_looked_may_be_old),
 		T(a_silent_majority_is_spared_for_a_day_even_across_a_restart),
 		T(a_clock_in_doubt_does_not_end_that_day),
+		T(the_grace_of_a_node_begins_when_its_refused_worker_stops),
 	};
 	return cmocka_run_group_tests_name("role/peers", tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 #include "records/job_record.h"
 #include "records/offsite_record.h"
 #include "records/open_invoice_record.h"
+#include "records/refusal_record.h"
 #include "records/scrub_record.h"
 #include "records/traffic_record.h"
 #include "records/transfer_record.h"
@@ -138,6 +139,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_REVIEW,
 		.migration = DOC_MIGRATE_RENUMBER,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_WORKER_REFUSAL] = {
+		.name = "worker_refusal",
+		.purpose = "A worker that was refused for its protocol number. The document expires after 30 days.",
+		.scope = "`all`",
+		.key = "address, a space and credential",
+		.fields = worker_refusal_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
 	[DOCUMENT_NONCE] = {

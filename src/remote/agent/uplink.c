@@ -5,14 +5,15 @@
 #include <stdio.h>
 
 #include "base/alloc.h"
+#include "service/refusals.h"
 
 #define PAUSE_US        (500 * US_PER_MS)
 #define POLL_TIMEOUT_US (2 * POLL_WAIT_US)
 
 struct uplink {
 	struct clock *clock;
-	int64_t started; /* wall */
-	char header[64];
+	int64_t started;   /* wall */
+	char store_id[33]; /* empty until the greeting */
 	uint64_t polls;
 	atomic_size_t current;
 	_Atomic int64_t paused_until; /* mono */
@@ -69,8 +70,8 @@ static void *call_any(struct uplink *u, struct grpc_unary call, bool is_poll, st
 {
 	size_t first = u->current;
 
-	call.header = *u->header ? WORKER_HEADER : NULL;
-	call.header_value = u->header;
+	call.header = WORKER_HEADER;
+	call.header_value = worker_header_text(u->store_id, u->started, mem);
 	for (size_t k = 0; k < u->n; k++) {
 		size_t i = (first + k) % u->n;
 		void *reply = grpc_invoke(is_poll ? u->servers[i].polls : u->servers[i].calls,
@@ -121,12 +122,17 @@ const PbWelcome *uplink_hello(struct uplink *u, struct arena *mem, struct err *e
 	const PbWelcome *welcome = uplink_call(u, "Hello", PB_NEW(nothing, mem), PB_TYPE(welcome),
 					       POLL_WAIT_US, mem, err);
 
-	if (welcome && welcome->shard_key.len != SIPHASH_KEY_LEN) {
+	if (!welcome)
+		return NULL;
+	if (welcome->protocol != PINFOLD_PROTOCOL) {
+		err_set(err, ERR_UNAVAILABLE, "%s",
+			refusal_text(PINFOLD_PROTOCOL, welcome->protocol, mem));
+		return NULL;
+	}
+	if (welcome->shard_key.len != SIPHASH_KEY_LEN) {
 		err_set(err, ERR_INVALID, "the server's greeting is malformed");
 		return NULL;
 	}
-	if (welcome)
-		snprintf(u->header, sizeof(u->header), "%.32s:%lld", welcome->store_id,
-			 (long long)u->started);
+	snprintf(u->store_id, sizeof(u->store_id), "%s", welcome->store_id);
 	return welcome;
 }

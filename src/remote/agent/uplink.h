@@ -30,7 +30,8 @@ void uplink_free(struct uplink *uplink); /* NULL is fine */
 /* Ends running and future polls with ERR_CANCELED. */
 void uplink_cancel_polls(struct uplink *uplink);
 
-/* The first call, before any other thread uses the uplink.  The reply is in `mem`. */
+/* The first call, before any other thread uses the uplink.  The reply is in `mem`.
+ * ERR_UNAVAILABLE also if the server speaks another protocol. */
 const PbWelcome *uplink_hello(struct uplink *uplink, struct arena *mem, struct err *err) MUST_CHECK;
 
 /* Calls a method of the service Workers.  The reply is in `mem`; NULL with *err. */

@@ -362,6 +362,7 @@ void hub_free(struct hub *hub)
 	mesh_free(hub->mesh);
 	fleet_free(hub->fleet);
 	binding_cache_free(hub->bindings);
+	map_free(&hub->refused);
 	pthread_mutex_destroy(&hub->lock);
 	xfree(hub);
 }

@@ -1,10 +1,26 @@
 /* The gRPC service Members: what a server receives from the others. */
+#include <inttypes.h>
 #include <openssl/crypto.h>
 
 #include "base/log.h"
 #include "bus/bus_json.h"
 #include "bus/local/bus_local.h"
 #include "remote/hub/routing.h"
+
+static bool check_protocol(struct grpc_call *call)
+{
+	const struct slice *header = http_header_get(call->req, MEMBER_HEADER);
+	const uint32_t protocol = header ? protocol_number_parse(*header, call->mem) : 0;
+
+	if (protocol == PINFOLD_PROTOCOL)
+		return true;
+	return grpc_fail(call, GRPC_UNAVAILABLE,
+			 arena_printf(call->mem,
+				      "the calling server speaks protocol %" PRIu32
+				      " and the other one protocol %d; run the same release of "
+				      "Pinfold on all servers",
+				      protocol, PINFOLD_PROTOCOL));
+}
 
 static bool admit(struct grpc_call *call, struct err *err UNUSED)
 {
@@ -17,7 +33,7 @@ static bool admit(struct grpc_call *call, struct err *err UNUSED)
 	    CRYPTO_memcmp(header->ptr + skip, hub->secret, SECRET_LEN) == 0) {
 		/* It carries the answers that running uploads need. */
 		http_response_keep_connection(call->res);
-		return true;
+		return check_protocol(call);
 	}
 	hub_audit_refusal(call, NULL, why);
 	return grpc_fail(call, GRPC_UNAUTHENTICATED, why);

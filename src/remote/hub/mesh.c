@@ -43,12 +43,20 @@ static struct job_run job_of(const struct link *link)
 				 .subject = slice_str(link->address) };
 }
 
+static void *invoke(struct grpc_client *client, struct grpc_unary call, struct arena *mem,
+		    struct err *err)
+{
+	call.header = MEMBER_HEADER;
+	call.header_value = arena_printf(mem, "%d", PINFOLD_PROTOCOL);
+	return grpc_invoke(client, &call, mem, err);
+}
+
 static bool deliver(struct link *link, const PbBatch *batch, struct arena *mem, struct err *err)
 {
 	const struct grpc_unary call = { "/pinfold.v1.Members/Deliver", &batch->base,
 					 PB_TYPE(nothing), DELIVER_US };
 
-	return grpc_invoke(link->client, &call, mem, err) != NULL;
+	return invoke(link->client, call, mem, err) != NULL;
 }
 
 static void *run_link(void *arg)
@@ -264,7 +272,7 @@ size_t mesh_summarize(struct mesh *mesh, const PbSummaryQuery *query, struct are
 		pthread_mutex_unlock(&mesh->lock);
 		if (!link)
 			continue;
-		summary = failing ? NULL : grpc_invoke(link->queries, &call, mem, &ignored);
+		summary = failing ? NULL : invoke(link->queries, call, mem, &ignored);
 		*complete &= summary != NULL;
 		if (summary) {
 			summary->member = i;

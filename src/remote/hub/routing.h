@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/map.h"
 #include "bus/nats/link.h"
 #include "remote/hub/hub.h"
 #include "remote/hub/worker_calls.h"
@@ -30,6 +31,8 @@ struct hub {
 	pthread_mutex_t lock; /* of what follows */
 	LIST_HEAD(, open_order) open_orders;
 	LIST_HEAD(, remote_link) holds; /* that are renewed */
+	struct map refused;             /* the workers whose refusal was stored lately */
+	int64_t forget_refused_at;      /* mono */
 };
 
 /* ---- hub.c ---- */
@@ -67,6 +70,9 @@ struct worker_caller { /* grpc_call.caller of the service Workers */
  * was refused, answered and audited. */
 bool worker_authenticate(struct grpc_call *call, struct worker_caller *caller,
 			 struct err *err) MUST_CHECK;
+
+/* Answers the call of an authenticated worker that speaks another protocol, and records that. */
+bool worker_refuse_protocol(struct grpc_call *call, uint32_t protocol);
 
 /* Audits a call that failed with ERR_DENIED. */
 void worker_call_failed(struct grpc_call *call, const struct err *err);

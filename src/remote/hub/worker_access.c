@@ -1,7 +1,10 @@
 /* Authenticates and authorises the calls of workers, and audits those that are refused. */
 #include <stdio.h>
 
+#include "base/locked.h"
+#include "base/log.h"
 #include "remote/hub/routing.h"
+#include "service/refusals.h"
 
 static struct ip address_of(const struct grpc_call *call)
 {
@@ -87,4 +90,42 @@ bool worker_authenticate(struct grpc_call *call, struct worker_caller *caller, s
 		return refuse(call, &caller->who, denied);
 	caller->credential = credential;
 	return true;
+}
+
+/* A refused worker calls several times a second. */
+static bool is_record_due(struct hub *hub, const char *worker)
+{
+	const int64_t now = clock_mono_us(hub->options.clock);
+	LOCKED(&hub->lock);
+
+	if (now >= hub->forget_refused_at) {
+		map_free(&hub->refused);
+		hub->forget_refused_at = now + REFUSAL_WRITE_US;
+	}
+	if (map_get(&hub->refused, slice_str(worker)))
+		return false;
+	(void)map_ensure(&hub->refused, slice_str(worker), 1);
+	return true;
+}
+
+/* With UNAVAILABLE the worker keeps its reports, tries its other servers, and waits. */
+bool worker_refuse_protocol(struct grpc_call *call, uint32_t protocol)
+{
+	struct hub *hub = call->ctx;
+	const struct documents docs = { .store = hub->options.store, .clock = hub->options.clock };
+	const struct ip ip = address_of(call);
+	const struct ip_text address = ip_text(&ip);
+	const struct worker_refusal refusal = {
+		.credential = ((const struct worker_caller *)call->caller)->credential,
+		.address = address.text,
+		.protocol = protocol,
+		.at_us = clock_wall_us(docs.clock),
+	};
+	const char *worker = arena_printf(call->mem, "%s (%s)", address.text, refusal.credential);
+	struct err err;
+
+	if (is_record_due(hub, worker) && !refusals_put(&docs, &refusal, &err))
+		log_err(LOG_WARN, &err, "cannot record that a worker was refused");
+	return grpc_fail(call, GRPC_UNAVAILABLE,
+			 refusal_text(protocol, PINFOLD_PROTOCOL, call->mem));
 }

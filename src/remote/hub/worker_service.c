@@ -1,7 +1,6 @@
 /* The gRPC service Workers: authentication, and the exchange of items.  worker_calls.c has the rest. */
 #include <openssl/sha.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #include "base/log.h"
 #include "bus/bus_json.h"
@@ -26,6 +25,7 @@ static bool hello(struct grpc_call *call, struct err *err UNUSED)
 	welcome->store_id = grpc_cstr(store_id(o->store));
 	welcome->shard_key = grpc_bytes(SLICE_OF(store_cluster_key(o->store), SIPHASH_KEY_LEN));
 	welcome->time = clock_wall_us(o->clock);
+	welcome->protocol = PINFOLD_PROTOCOL;
 	return grpc_reply(call, &welcome->base);
 }
 
@@ -33,21 +33,27 @@ static bool hello(struct grpc_call *call, struct err *err UNUSED)
 static bool admit(struct grpc_call *call, struct err *err)
 {
 	struct worker_caller *caller = arena_new_of(call->mem, struct worker_caller);
-	const struct slice *header = http_header_get(call->req, WORKER_HEADER);
-	struct slice started = header ? *header : SLICE_LIT(""), name;
+	const struct slice *text = http_header_get(call->req, WORKER_HEADER);
+	const struct worker_header header =
+		worker_header_parse(text ? *text : SLICE_LIT(""), call->mem);
+	struct slice name;
 	const struct hub *hub = call->ctx;
 	uint8_t digest[SHA256_DIGEST_LENGTH];
 
 	call->caller = caller;
 	if (!worker_authenticate(call, caller, err))
 		return false;
-	if (!caller->credential || call->method->handler == hello)
+	if (!caller->credential)
 		return true;
-	if (!slice_eq_str(slice_cut(&started, ':'), store_id(hub->options.store)))
+	if (header.protocol != PINFOLD_PROTOCOL)
+		return worker_refuse_protocol(call, header.protocol);
+	if (call->method->handler == hello)
+		return true;
+	if (!slice_eq_str(header.store_id, store_id(hub->options.store)))
 		return err_set(err, ERR_DENIED,
 			       "this server belongs to a different Pinfold installation (store id) "
 			       "than the one that the worker first connected to");
-	caller->started = strtoll(grpc_text(started, call->mem), NULL, 10);
+	caller->started = header.started;
 	name = slice_str(
 		arena_printf(call->mem, "%lld %s", (long long)caller->started, caller->credential));
 	memcpy(&caller->id, SHA256(name.ptr, name.len, digest), sizeof(caller->id));

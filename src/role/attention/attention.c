@@ -36,6 +36,7 @@ static const struct check {
 	{ .name = "missing copies", .run = check_short_of_nodes, .every_us = USUAL_US },
 	{ .name = "unfinished pins", .run = check_unfinished, .every_us = USUAL_US },
 	{ .name = "lost+found", .run = check_lost_found, .every_us = USUAL_US },
+	{ .name = "workers", .run = check_refused_workers, .every_us = USUAL_US },
 	{ .name = "nodes", .run = check_nodes, .every_us = URGENT_US },
 	{ .name = "jobs", .run = check_jobs, .every_us = URGENT_US },
 	{ .name = "jobs of other processes", .run = check_stored_jobs, .every_us = USUAL_US },

@@ -49,7 +49,8 @@ static inline bool check_is_nearly_full(const struct peer_row *node)
 }
 
 /* check_nodes.c */
-check_fn check_nodes, check_garbage, check_node_setup, check_other_stores, check_drains;
+check_fn check_refused_workers, check_nodes, check_garbage, check_node_setup, check_other_stores,
+	check_drains;
 
 /* A node as a subject.  Its `name` is the operator's name for it, or else its number. */
 struct subject check_node_subject(const struct peer_row *node, struct arena *mem);

@@ -2,12 +2,14 @@
 #include <assert.h>
 #include <inttypes.h>
 
+#include "base/protocol_number.h"
 #include "model/time_text.h"
 #include "role/attention/check.h"
 #include "role/attention/garbage.h"
 #include "service/bindings.h"
 #include "service/drains.h"
 #include "service/node_checks.h"
+#include "service/refusals.h"
 
 #define GARBAGE_MIN  (UINT64_C(4) << 20)
 #define DRAIN_SAMPLE 200 /* copies of a draining node */
@@ -210,6 +212,38 @@ bool check_garbage(struct check_step *step, struct err *err)
 	return true;
 }
 
+static void add_refused(struct check_step *step, const struct worker_refusal *refusal)
+{
+	const char *id = arena_printf(step->mem, "%s (%s)", refusal->address, refusal->credential);
+
+	findings_add_subject(
+		step->found, ATTENTION_WORKERS_REFUSED,
+		(struct subject){ .type = SUBJECT_WORKER,
+				  .id = slice_str(id),
+				  .detail = slice_str(refusal_text(refusal->protocol,
+								   PINFOLD_PROTOCOL, step->mem)) });
+}
+
+bool check_refused_workers(struct check_step *step, struct err *err)
+{
+	struct refusals refusals;
+
+	step->reads++;
+	if (!refusals_list(&step->docs, REFUSAL_CURRENT_US, step->mem, &refusals, err))
+		return false;
+	for (size_t i = 0; i < refusals.n; i++)
+		add_refused(step, &refusals.at[i]);
+	return true;
+}
+
+/* While workers are refused, a silent node is probably sound, and must not be removed as lost. */
+static const char *remedy_for_down(struct check_step *step, const struct peer_row *node)
+{
+	if (step->present[ATTENTION_WORKERS_REFUSED] && node->down_reason.len == 0)
+		return "Upgrade the workers that are listed as workers_refused first.";
+	return remedy_if_gone(step, node);
+}
+
 bool check_nodes(struct check_step *step, struct err *err UNUSED)
 {
 	for (size_t i = 0; i < step->nodes.n; i++) {
@@ -218,7 +252,7 @@ bool check_nodes(struct check_step *step, struct err *err UNUSED)
 
 		if (node_list_is_down(node, step->nodes))
 			add_node(step, ATTENTION_NODES_DOWN, node, why_down(node, step->mem),
-				 remedy_if_gone(step, node));
+				 remedy_for_down(step, node));
 		else if (node->wish != PEER_FORGOTTEN && full)
 			add_node(step, ATTENTION_NODES_FULL, node, full,
 				 collection_warning(step, node));

@@ -163,6 +163,13 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.many = "servers are missing. Start them or replacements, or dismiss this warning.",
 		.command = "pinfold status --dismiss servers_missing",
 	},
+	[ATTENTION_WORKERS_REFUSED] = {
+		.name = "workers_refused",
+		.severity = SEVERITY_WARNING,
+		.one = "worker is refused, because it is of another release. Its nodes keep their copies.",
+		.many = "workers are refused, because they are of another release. Their nodes keep their copies.",
+		.command = "pinfold version",
+	},
 	[ATTENTION_NODES_DOWN] = {
 		.name = "nodes_down",
 		.severity = SEVERITY_WARNING,

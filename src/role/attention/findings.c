@@ -22,10 +22,10 @@ struct findings {
 
 const char *subject_type_name(enum subject_type type)
 {
-	static const char *const names[SUBJECT_TYPES] = { "pin",     "node",        "owner",
-							  "invoice", "webhook",     "follow",
-							  "check",   "transfer",    "job",
-							  "copy",    "certificate", "objective" };
+	static const char *const names[SUBJECT_TYPES] = {
+		"pin",      "node", "owner", "invoice",     "webhook",   "follow", "check",
+		"transfer", "job",  "copy",  "certificate", "objective", "worker"
+	};
 
 	assert(type < SUBJECT_TYPES);
 	return names[type];
@@ -33,11 +33,10 @@ const char *subject_type_name(enum subject_type type)
 
 bool subject_is_of_service(enum subject_type type)
 {
-	static const bool types[SUBJECT_TYPES] = { [SUBJECT_NODE] = true,
-						   [SUBJECT_CHECK] = true,
-						   [SUBJECT_JOB] = true,
-						   [SUBJECT_CERTIFICATE] = true,
-						   [SUBJECT_OBJECTIVE] = true };
+	static const bool types[SUBJECT_TYPES] = {
+		[SUBJECT_NODE] = true,        [SUBJECT_CHECK] = true,  [SUBJECT_JOB] = true,
+		[SUBJECT_CERTIFICATE] = true, [SUBJECT_WORKER] = true, [SUBJECT_OBJECTIVE] = true
+	};
 
 	return types[type];
 }

@@ -10,6 +10,7 @@
 
 #include "contract/remote/rig.h"
 #include "remote/hub/orders.h"
+#include "service/refusals.h"
 
 #define PINS    40 /* of one client */
 #define CLIENTS 3
@@ -177,6 +178,67 @@ static void a_call_during_a_pause_names_the_failure_that_caused_the_pause(void *
 	uplink_free(uplink);
 	assert_int_equal(second.code, ERR_UNAVAILABLE);
 	assert_non_null(strstr(second.text, first.text));
+}
+
+/* Calls the first server with the workers' key, and returns the error. */
+static struct err refused_call(struct rig *r, const char *method, const ProtobufCMessage *request,
+			       const char *header)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(grpc_client_free) struct grpc_client *client = NULL;
+	const struct grpc_client_options options = { .url = r->servers[0].url,
+						     .token = r->key.text };
+	const struct grpc_unary call = { .path = arena_printf(mem, "/pinfold.v1.Workers/%s",
+							      method),
+					 .request = request,
+					 .output = PB_TYPE(nothing),
+					 .timeout_us = US_PER_MIN,
+					 .header = header ? WORKER_HEADER : NULL,
+					 .header_value = header };
+	struct err err;
+
+	rig_check(grpc_client_new(&options, &client, &err), &err);
+	assert_null(grpc_invoke(client, &call, mem, &err));
+	return err;
+}
+
+/* On ERR_UNAVAILABLE a worker keeps its reports and waits. */
+static void a_worker_of_another_protocol_is_told_to_wait_and_is_recorded(void **state)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct rig *r = start_rig(state, (struct rig_options){ .servers = 1 });
+	const struct documents docs = { .store = r->servers[0].store, .clock = &r->clock };
+	const char *id = store_id(docs.store);
+	struct err err = refused_call(r, "Hello", PB_NEW(nothing, mem), NULL);
+	struct refusals refusals;
+
+	assert_int_equal(err.code, ERR_UNAVAILABLE);
+	assert_non_null(strstr(err.text, refusal_text(0, PINFOLD_PROTOCOL, mem)));
+	assert_non_null(strstr(err.text, "upgrade the worker"));
+	rig_check(refusals_list(&docs, US_PER_H, mem, &refusals, &err), &err);
+	assert_int_equal(refusals.n, 1);
+	assert_int_equal(refusals.at[0].protocol, 0);
+
+	err = refused_call(r, "Publish", PB_NEW(batch, mem), arena_printf(mem, "%s:1", id));
+	assert_int_equal(err.code, ERR_UNAVAILABLE);
+	err = refused_call(r, "Poll", PB_NEW(number, mem),
+			   arena_printf(mem, "%d:%s:1", PINFOLD_PROTOCOL + 1, id));
+	assert_int_equal(err.code, ERR_UNAVAILABLE);
+	assert_non_null(strstr(err.text, "upgrade the server"));
+}
+
+static void a_call_about_a_peer_needs_a_claim(void **state)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct rig *r = start_rig(state, (struct rig_options){ .servers = 1, .nodes = 1 });
+	const char *header = worker_header_text(store_id(r->servers[0].store), INT64_MAX, mem);
+	PbUnpinChecks *checks = PB_NEW(unpin_checks, mem);
+	PbNodeReport *report = PB_NEW(node_report, mem);
+
+	rig_start_worker(r, 0, 0, 1);
+	checks->peer = report->peer = rig_await_peer(r, 0);
+	assert_int_equal(refused_call(r, "CheckUnpins", &checks->base, header).code, ERR_DENIED);
+	assert_int_equal(refused_call(r, "Report", &report->base, header).code, ERR_DENIED);
 }
 
 static void a_standby_takes_over_from_a_worker_that_stops(void **state)
@@ -403,6 +465,8 @@ int main(int argc, char **argv)
 		TEST(a_worker_reconnects_to_a_restarted_server),
 		TEST(a_call_during_a_pause_names_the_failure_that_caused_the_pause),
 		TEST(a_standby_takes_over_from_a_worker_that_stops),
+		TEST(a_worker_of_another_protocol_is_told_to_wait_and_is_recorded),
+		TEST(a_call_about_a_peer_needs_a_claim),
 		TEST(orders_fail_when_their_worker_stops),
 		TEST(pins_and_confirmations_cross_between_servers),
 		TEST(full_outboxes_lose_no_pin),

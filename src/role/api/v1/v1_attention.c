@@ -17,6 +17,7 @@ static enum action action_to_see(enum subject_type type)
 	case SUBJECT_JOB:
 	case SUBJECT_CERTIFICATE:
 	case SUBJECT_OBJECTIVE:
+	case SUBJECT_WORKER:
 		return ACTION_CLUSTER_READ;
 	case SUBJECT_OWNER:
 		return ACTION_USAGE_READ;
