@@ -26,7 +26,7 @@ static struct run {
 	bool following, done;
 	natsMsg *next;
 	const char *subject, *store; /* of the current message */
-	unsigned received, delivered, dead, acknowledged, sent, returned;
+	unsigned received, delivered, dead, outdated, acknowledged, sent, returned;
 } run;
 
 bool __wrap_nats_open(const struct nats_target *target, struct nats_connection **out,
@@ -96,7 +96,10 @@ static void take_line(struct slice line)
 		natsMsgHeader_Set(run.next, "Status", status);
 	if (*run.store)
 		natsMsgHeader_Set(run.next, NATS_STORE_HEADER, run.store);
-	run.received += nats_parse_subject(run.subject, &topic, &key);
+	if (!nats_parse_subject(run.subject, &topic, &key))
+		return;
+	run.received++;
+	run.outdated += bus_json_is_outdated(line);
 }
 
 bool __wrap_nats_wait(struct nats_connection *c UNUSED, int ms, int wake_fd, struct err *err UNUSED)
@@ -177,7 +180,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	sem_post(&run.started);
 	TEMP_FAILURE_RETRY(sem_wait(&run.finished));
 	nats_link_free(run.link);
-	assert(run.acknowledged == run.received && run.delivered + run.dead == run.received);
+	assert(run.acknowledged == run.received &&
+	       run.delivered + run.dead + run.outdated == run.received);
 	assert(run.returned <= run.sent);
 	return 0;
 }

@@ -75,6 +75,7 @@ fuzz_targets = {
   'cql_response': cql,
   'cql_ring': cql,
   'cql_tablet': cql,
+  'copy_row': store,
   'cursor': store,
   'ignore_rules': declare_dependency(sources: '../src/cli/ignore_rules.c', dependencies: [model, unistring]),
   'import_pin': interop,

@@ -8,10 +8,9 @@
 #include "json/json_reader.h"
 #include "json/json_writer.h"
 
-#define VERSION   1
+#define VERSION   2
 #define TIME_MAX  (INT64_C(1) << 53)
 #define BYTES_MAX (INT64_C(1) << 60)
-#define ERROR_MAX 200 /* bytes, as in struct copy */
 
 /* Indexed by the values of the enums. */
 static const char *const topics[] = { "pin.request", "pin.assign", "pin.status", "pin.confirm",
@@ -23,7 +22,7 @@ static const char *const confirmations[] = { "query", "present", "absent", NULL 
 static const char *const checks[] = { "pin", "whole", "block", "doubt", NULL };
 static const char *const states[] = { "queued", "pinning", "pinned", "error", "unpinned", NULL };
 static const char *const failures[] = { "none",    "stalled", "unreachable", "refused", "no-space",
-					"invalid", "other",   "denied",      NULL };
+					"invalid", "other",   "denied",      "quota",   NULL };
 static const char *const reasons[] = { "none",       "requested", "replaced", "rebalanced",
 				       "everywhere", "ended",     "surplus",  "drained",
 				       "changed",    "lost",      NULL };
@@ -32,6 +31,8 @@ static const char *const partial_states[] = { "unknown",     "none",        "kep
 					      "unprotected", "undecodable", "oversized",
 					      "collected",   NULL };
 static const char *const fetch_limits[] = { "none", "room", "quota", NULL };
+static const char *const results[] = { "none", "intact", "repaired", "skipped", "damaged", NULL };
+static const char *const finds[] = { "none", "recursive", "direct", "uploaded", NULL };
 
 const char *bus_topic_name(enum bus_topic topic)
 {
@@ -64,11 +65,17 @@ static void write_observed(struct json_writer *w, const struct copy *c)
 	json_key_i64(w, "next_at", c->next_at);
 	json_key_i64(w, "failing_since", c->failing_since);
 	json_key_i64(w, "observed_at", c->observed_at);
-	if (copy_stated_holding(c) != HOLDS_NOTHING)
-		json_key_cstr(
-			w, "held",
-			modes[copy_stated_holding(c) == HOLDS_DAG ? PIN_RECURSIVE : PIN_DIRECT]);
-	write_partial(w, copy_partial(c));
+	if (c->held != HOLDS_NOTHING)
+		json_key_cstr(w, "held", modes[c->held == HOLDS_DAG ? PIN_RECURSIVE : PIN_DIRECT]);
+	write_partial(w, c->partial);
+	if (c->check != CHECK_NONE) {
+		json_key_cstr(w, "last_check", results[c->check]);
+		json_key_str(w, "finding", c->finding);
+	}
+	if (c->found != FOUND_NONE)
+		json_key_cstr(w, "found", finds[c->found]);
+	if (c->is_estimate)
+		json_key_bool(w, "is_estimate", true);
 }
 
 static void write_assignment(struct json_writer *w, const struct bus_msg *msg)
@@ -216,6 +223,16 @@ static struct copy_partial read_partial(struct reader *r)
 	return partial;
 }
 
+static struct slice copy_text(struct reader *r, const char *name)
+{
+	struct slice s = text(r, name, 3 * (size_t)COPY_TEXT_MAX); /* each bad byte became U+FFFD */
+
+	for (size_t end = COPY_TEXT_MAX; s.len > COPY_TEXT_MAX; end--)
+		if (end == 0 || (s.ptr[end] & 0xc0) != 0x80)
+			s.len = end;
+	return s;
+}
+
 static void read_observed(struct reader *r, struct copy *c)
 {
 	c->state_gen = (uint64_t)number(r, "gen", 0, TIME_MAX);
@@ -224,18 +241,22 @@ static void read_observed(struct reader *r, struct copy *c)
 	c->size = (uint64_t)number(r, "size", 0, BYTES_MAX);
 	c->attempts = (uint16_t)number(r, "attempt", 0, UINT16_MAX);
 	c->failure = choice(r, "failure", failures);
-	c->error = text(r, "error", 3 * ERROR_MAX); /* each bad byte became U+FFFD */
-	for (size_t end = ERROR_MAX; c->error.len > ERROR_MAX; end--)
-		if (end == 0 || (c->error.ptr[end] & 0xc0) != 0x80)
-			c->error.len = end;
+	c->error = copy_text(r, "error");
 	c->adopted = json_is_true(json_object_get(r->object, "adopted"));
 	c->next_at = number(r, "next_at", 0, TIME_MAX);
 	c->failing_since = number(r, "failing_since", 0, TIME_MAX);
 	c->observed_at = number(r, "observed_at", 0, TIME_MAX);
 	if (json_object_get(r->object, "held"))
-		copy_set_holding(c, holding_of_mode(choice(r, "held", modes)));
+		c->held = holding_of_mode(choice(r, "held", modes));
 	if (json_object_get(r->object, "partial_state"))
-		copy_set_partial(c, read_partial(r));
+		c->partial = read_partial(r);
+	if (json_object_get(r->object, "last_check"))
+		c->check = choice(r, "last_check", results);
+	if (c->check != CHECK_NONE)
+		c->finding = copy_text(r, "finding");
+	if (json_object_get(r->object, "found"))
+		c->found = choice(r, "found", finds);
+	c->is_estimate = json_is_true(json_object_get(r->object, "is_estimate"));
 }
 
 static void read_assignment(struct reader *r, struct bus_msg *msg)
@@ -316,9 +337,21 @@ static void read_message(struct reader *r, struct bus_msg *msg)
 	}
 }
 
+static const struct json_limits limits = { .max_bytes = BUS_JSON_MAX, .max_depth = 8 };
+
+bool bus_json_is_outdated(struct slice json)
+{
+	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
+	json_int_t version;
+
+	if (!json_parse(json, &limits, &doc, &(struct err){ 0 }))
+		return false;
+	version = json_integer_value(json_object_get(json_root(doc), "v"));
+	return version > 0 && version < VERSION;
+}
+
 bool bus_json_read(struct slice json, struct arena *mem, struct bus_msg *out, struct err *err)
 {
-	static const struct json_limits limits = { .max_bytes = BUS_JSON_MAX, .max_depth = 8 };
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	struct reader r = { .mem = mem, .err = err };
 

@@ -22,6 +22,9 @@ void bus_json_write(const struct bus_msg *msg, struct buf *out);
 bool bus_json_read(struct slice json, struct arena *mem, struct bus_msg *out,
 		   struct err *err) MUST_CHECK;
 
+/* Whether a message has an earlier `v`, as one that has waited in a stream since before an upgrade. */
+bool bus_json_is_outdated(struct slice json);
+
 /* Checks a report against the server's clock.  Its stamp becomes a version in the store, so one from
  * the far future would override all later reports.  `stored` is the copy's version in the store, or
  * 0; a clock that was ahead may have written it. */

@@ -26,14 +26,19 @@ static struct copy some_copy(struct rand *r)
 			     .adopted = rand_below(r, 2),
 			     .error = SLICE_LIT("\"quoted\"\n\xc3\xa9") };
 
-	copy_set_holding(&copy, (enum copy_holding)rand_below(r, HOLDS_DAG + 1));
+	copy.check = (uint8_t)rand_below(r, CHECK_DAMAGED + 1);
+	copy.finding = slice_str(copy.check != CHECK_NONE ? "block b; \"c\"" : "");
+	copy.found = (uint8_t)rand_below(r, FOUND_UPLOADED + 1);
+	copy.is_estimate = rand_below(r, 2);
+	copy.failure = (uint8_t)rand_below(r, FAILURE_QUOTA + 1);
+	copy.held = (enum copy_holding)rand_below(r, HOLDS_DAG + 1);
 	if (rand_below(r, 2))
-		copy_set_partial(&copy,
-				 (struct copy_partial){
-					 .state = 1 + (uint8_t)rand_below(r, PARTIAL_COLLECTED),
-					 .limit = (uint8_t)rand_below(r, FETCH_LIMIT_QUOTA + 1),
-					 .bytes = rand_below(r, 1ULL << 60),
-					 .min_size = rand_below(r, 1ULL << 60) });
+		copy.partial = (struct copy_partial){
+			.state = 1 + (uint8_t)rand_below(r, PARTIAL_COLLECTED),
+			.limit = (uint8_t)rand_below(r, FETCH_LIMIT_QUOTA + 1),
+			.bytes = rand_below(r, 1ULL << 60),
+			.min_size = rand_below(r, 1ULL << 60)
+		};
 	return copy;
 }
 
@@ -89,12 +94,24 @@ static void an_assignment_survives_the_round_trip(void **state UNUSED)
 			    a->state == b->state && a->size == b->size);
 		assert_true(a->attempts == b->attempts && a->adopted == b->adopted &&
 			    slice_eq(a->error, b->error));
-		assert_int_equal(copy_stated_holding(a), copy_stated_holding(b));
-		assert_int_equal(copy_partial(a).state, copy_partial(b).state);
-		assert_int_equal(copy_partial(a).limit, copy_partial(b).limit);
-		assert_int_equal(copy_partial(a).bytes, copy_partial(b).bytes);
-		assert_int_equal(copy_partial(a).min_size, copy_partial(b).min_size);
+		assert_true(a->check == b->check && slice_eq(a->finding, b->finding));
+		assert_true(a->found == b->found && a->is_estimate == b->is_estimate);
+		assert_int_equal(a->failure, b->failure);
+		assert_int_equal(a->held, b->held);
+		assert_int_equal(a->partial.state, b->partial.state);
+		assert_int_equal(a->partial.limit, b->partial.limit);
+		assert_int_equal(a->partial.bytes, b->partial.bytes);
+		assert_int_equal(a->partial.min_size, b->partial.min_size);
 	}
+}
+
+static void only_an_earlier_version_is_outdated(void **state UNUSED)
+{
+	assert_true(bus_json_is_outdated(SLICE_LIT("{\"v\":1}")));
+	assert_false(bus_json_is_outdated(SLICE_LIT("{\"v\":2}")));
+	assert_false(bus_json_is_outdated(SLICE_LIT("{\"v\":3}")));
+	assert_false(bus_json_is_outdated(SLICE_LIT("{}")));
+	assert_false(bus_json_is_outdated(SLICE_LIT("{\"v\":1")));
 }
 
 static void the_check_of_a_query_is_optional(void **state UNUSED)
@@ -123,11 +140,11 @@ static void the_check_of_a_query_is_optional(void **state UNUSED)
 static void a_refusal_names_the_member(void **state UNUSED)
 {
 	static const char *const cases[][2] = {
-		{ "{\"v\":2}", "v is 2" },
+		{ "{\"v\":3}", "v is 3" },
 		{ "[]", "v is missing" },
-		{ "{\"v\":1,\"type\":\"pin.eat\"}", "type is" },
-		{ "{\"v\":1,\"type\":\"pin.status\",\"cid\":\"" CID "\",\"peer\":0}", "peer is 0" },
-		{ "{\"v\":1,\"type\":\"pin.request\",\"cid\":\"" CID
+		{ "{\"v\":2,\"type\":\"pin.eat\"}", "type is" },
+		{ "{\"v\":2,\"type\":\"pin.status\",\"cid\":\"" CID "\",\"peer\":0}", "peer is 0" },
+		{ "{\"v\":2,\"type\":\"pin.request\",\"cid\":\"" CID
 		  "\",\"action\":\"change\",\"due_at\":-1}",
 		  "due_at is -1" },
 	};
@@ -149,6 +166,7 @@ int main(void)
 		cmocka_unit_test(hints_and_reports_may_name_an_owner),
 		cmocka_unit_test(an_assignment_survives_the_round_trip),
 		cmocka_unit_test(the_check_of_a_query_is_optional),
+		cmocka_unit_test(only_an_earlier_version_is_outdated),
 		cmocka_unit_test(a_refusal_names_the_member),
 	};
 

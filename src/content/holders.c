@@ -64,8 +64,8 @@ void holders_add_unfinished(struct holders *holders, const struct request *reque
 	if (holders_have(*holders, HOLDER_WHOLE))
 		return;
 	for (size_t i = 0; i < view->n_copies; i++)
-		if (copy_partial(&view->copies[i]).bytes > most)
-			most = copy_partial(&view->copies[i]).bytes;
+		if (view->copies[i].partial.bytes > most)
+			most = view->copies[i].partial.bytes;
 	for (size_t i = 0; i < view->n_copies; i++) {
 		const struct copy *copy = &view->copies[i];
 		struct holder *holder;
@@ -73,7 +73,7 @@ void holders_add_unfinished(struct holders *holders, const struct request *reque
 		if (!request_use(request, copy).serves_unfinished)
 			continue;
 		holder = add_holder(holders, copy->peer_no, HOLDER_UNFINISHED, mem);
-		holder->is_behind = copy_partial(copy).bytes < most;
+		holder->is_behind = copy->partial.bytes < most;
 	}
 }
 

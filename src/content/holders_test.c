@@ -29,7 +29,7 @@ static unsigned holders_of(enum pin_mode mode, struct slice_list zones)
 	}
 	copies[1].mode = PIN_DIRECT;
 	copies[2].state = COPY_PINNING;
-	copies[3].error = slice_str(copy_check_prefix(CHECK_DAMAGED));
+	copies[3].check = CHECK_DAMAGED;
 	copies[4].gen = copies[5].gen = 3;
 	copies[4].reason = REASON_LOST;
 	copies[5].reason = REASON_CHANGED;
@@ -47,7 +47,11 @@ static void a_stray_serves_once_it_is_measured(void **state UNUSED)
 {
 	const struct fact fact = { .mode = PIN_RECURSIVE };
 	const struct request request = { .life = REQUEST_LIVE, .create = &fact, .revision = &fact };
-	struct copy stray = { .peer_no = 1, .state = COPY_PINNED, .state_gen = 5, .stamp = 5 };
+	struct copy stray = { .peer_no = 1,
+			      .state = COPY_PINNED,
+			      .state_gen = 5,
+			      .stamp = 5,
+			      .found = FOUND_RECURSIVE };
 	const struct cid_view view = { .copies = &stray, .n_copies = 1 };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct holders holders = { 0 };

@@ -6,6 +6,7 @@
 #include "migrate/row_json.h"
 #include "model/cid.h"
 #include "model/time_text.h"
+#include "store/copy_row.h"
 
 void wire_write_bytes(struct json_writer *w, const char *name, struct slice bytes)
 {
@@ -76,9 +77,11 @@ static void write_original(struct json_writer *w, const struct pin_original *o)
 		write_replacement(w, &o->replaced);
 	json_key(w, "copies");
 	json_begin_array(w);
-	for (size_t i = 0; i < o->n_copies; i++)
-		row_json_write(w, TABLE_PLACEMENTS_BY_CID,
-			       &(struct copy_row){ .copy = o->copies[i] });
+	for (size_t i = 0; i < o->n_copies; i++) {
+		const struct copy_row row = copy_row_of(&o->copies[i]);
+
+		row_json_write(w, TABLE_PLACEMENTS_BY_CID, &row);
+	}
 	json_end_array(w);
 	json_end_object(w);
 }
@@ -100,7 +103,7 @@ static bool read_copies(const json_t *array, struct arena *mem, struct pin_origi
 		if (!row_json_read(json_array_get(array, i), TABLE_PLACEMENTS_BY_CID, mem, &row,
 				   err))
 			return false;
-		copies[i] = ((const struct copy_row *)row)->copy;
+		copies[i] = copy_of_row(row);
 		if (c->peer_no <= (i > 0 ? c[-1].peer_no : 0) || !c->desired || c->gen == 0 ||
 		    !is_version(c->gen) || !is_version(c->stamp) || copy_is_ahead(c))
 			return err_set(

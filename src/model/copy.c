@@ -21,31 +21,14 @@ const char *copy_reason_name(enum copy_reason reason)
 	return names[reason];
 }
 
-static void set_optional(struct copy *c, uint64_t stamp, enum copy_holding held,
-			 struct copy_partial partial)
+struct copy copy_clone(const struct copy *c, struct arena *mem)
 {
-	const bool has_any = held != HOLDS_NOTHING || partial.state != PARTIAL_UNKNOWN;
+	struct copy clone = *c;
 
-	c->stamp = stamp;
-	c->held = (uint8_t)held;
-	c->partial = partial;
-	c->held_stamp = has_any ? stamp : 0;
-}
-
-void copy_set_holding(struct copy *c, enum copy_holding held)
-{
-	set_optional(c, c->stamp, held, copy_partial(c));
-}
-
-void copy_set_partial(struct copy *c, struct copy_partial partial)
-{
-	assert(partial.state != PARTIAL_UNKNOWN || partial.min_size == 0);
-	set_optional(c, c->stamp, copy_stated_holding(c), partial);
-}
-
-void copy_restamp(struct copy *c, uint64_t stamp)
-{
-	set_optional(c, stamp, copy_stated_holding(c), copy_partial(c));
+	clone.error = arena_copy(mem, c->error);
+	if (c->finding.len > 0)
+		clone.finding = arena_copy(mem, c->finding);
+	return clone;
 }
 
 bool copy_merge(struct copy *into, const struct copy *from)
@@ -75,7 +58,10 @@ bool copy_merge(struct copy *into, const struct copy *from)
 		into->observed_at = from->observed_at;
 		into->held = from->held;
 		into->partial = from->partial;
-		into->held_stamp = from->held_stamp;
+		into->check = from->check;
+		into->finding = from->finding;
+		into->found = from->found;
+		into->is_estimate = from->is_estimate;
 	}
 	return into->gen != was.gen || into->stamp != was.stamp;
 }

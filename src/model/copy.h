@@ -15,11 +15,12 @@
  */
 #pragma once
 
+#include "base/arena.h"
 #include "model/pin.h"
 
 /* What a garbage collection does with the blocks of an unfinished fetch (rule R20). */
 enum partial_state {
-	PARTIAL_UNKNOWN = 0, /* no attempt has failed, or an earlier release has reported it */
+	PARTIAL_UNKNOWN = 0, /* no attempt has failed, or its blocks were not counted */
 	PARTIAL_NONE = 1,    /* no block has arrived */
 	PARTIAL_KEPT = 2, /* they survive it, unless it is forced or the node stays nearly full */
 	PARTIAL_UNPROTECTED = 3, /* it deletes them, because the node's MFS cannot hold this root */
@@ -43,6 +44,25 @@ struct copy_partial {      /* what the unfinished fetches of a copy have found *
 	uint64_t min_size; /* the DAG has at least so many bytes */
 };
 
+/* What the last check of a copy's blocks has found.  A background check of a sound copy records nothing. */
+enum copy_check {
+	CHECK_NONE = 0,
+	CHECK_INTACT = 1,
+	CHECK_REPAIRED = 2,
+	CHECK_SKIPPED = 3,
+	CHECK_DAMAGED = 4,
+};
+
+/* What kind of pin a worker has found on its node without an order. */
+enum copy_found {
+	FOUND_NONE = 0, /* the report answers an order, or is of no pin */
+	FOUND_RECURSIVE = 1,
+	FOUND_DIRECT = 2,
+	FOUND_UPLOADED = 3, /* a recursive one that an upload has made */
+};
+
+#define COPY_TEXT_MAX 200 /* bytes of `error` and of `finding` */
+
 struct copy {
 	uint32_t peer_no;
 
@@ -55,22 +75,23 @@ struct copy {
 	int64_t assigned_at; /* us */
 
 	/* observed half */
-	uint64_t stamp;        /* its version; 0: never written */
-	uint64_t state_gen;    /* the generation `state` answers */
-	uint8_t state;         /* enum copy_state */
-	uint8_t failure;       /* enum copy_failure */
-	uint16_t attempts;     /* failed ones since it was last pinned */
-	bool adopted;          /* Kubo held it under another name: never removed */
-	struct slice error;    /* last error text, for people; at most 200 bytes */
-	uint64_t size;         /* bytes of the DAG; 0 = not known */
-	int64_t next_at;       /* us; when the worker tries again; 0 = no retry planned */
+	uint64_t stamp;       /* its version; 0: never written */
+	uint64_t state_gen;   /* the generation `state` answers */
+	uint8_t state;        /* enum copy_state */
+	uint8_t failure;      /* enum copy_failure */
+	uint16_t attempts;    /* failed ones since it was last pinned */
+	bool adopted;         /* Kubo held it under another name: never removed */
+	struct slice error;   /* why the last attempt has failed; only for people */
+	uint8_t check;        /* enum copy_check */
+	struct slice finding; /* the damage, or why the check was skipped; only for people */
+	uint8_t found;        /* enum copy_found */
+	uint64_t size;        /* bytes of the DAG; 0 = not known */
+	bool is_estimate; /* `size` is what the root's links claim, and a measurement is pending */
+	int64_t next_at;  /* us; when the worker tries again; 0 = no retry planned */
 	int64_t failing_since; /* us; first failure since it was last pinned; 0 = none */
 	int64_t observed_at;   /* us, the worker's clock */
-	/* Optional.  A server of schema 7 writes a report without these and leaves their old values, so
-	 * they count only if held_stamp == stamp.  Use copy_stated_holding() and copy_partial(). */
-	uint8_t held; /* enum copy_holding */
+	uint8_t held; /* enum copy_holding; of a finished pin, HOLDS_NOTHING means as ordered */
 	struct copy_partial partial;
-	uint64_t held_stamp;
 };
 
 /* What a node's pin protects.  Each value includes those before it. */
@@ -86,26 +107,8 @@ static inline enum copy_holding holding_of_mode(uint8_t mode)
 	return mode == PIN_DIRECT ? HOLDS_ROOT : HOLDS_DAG;
 }
 
-/* What the last report says that the node holds; HOLDS_NOTHING also if it does not say. */
-static inline enum copy_holding copy_stated_holding(const struct copy *c)
-{
-	return c->held_stamp == c->stamp ? (enum copy_holding)c->held : HOLDS_NOTHING;
-}
-
-/* What the last report says about unfinished fetches; all zero if it does not say. */
-static inline struct copy_partial copy_partial(const struct copy *c)
-{
-	return c->held_stamp == c->stamp ? c->partial : (struct copy_partial){ 0 };
-}
-
-/* Adds what the node holds to a report. */
-void copy_set_holding(struct copy *c, enum copy_holding held);
-
-/* Adds what unfinished fetches have found to a report. */
-void copy_set_partial(struct copy *c, struct copy_partial partial);
-
-/* Gives a report another version, and keeps what it states. */
-void copy_restamp(struct copy *c, uint64_t stamp);
+/* The same copy with its texts in `mem`. */
+struct copy copy_clone(const struct copy *c, struct arena *mem);
 
 enum copy_reason { /* why the desired half is what it is */
 		   REASON_NONE = 0,

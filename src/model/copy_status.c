@@ -1,60 +1,59 @@
 #include "model/copy_status.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 #include "model/cid.h"
 
 /* ---- checks ---- */
 
-static const struct {
-	const char *name, *prefix;
-} checks[] = {
-	[CHECK_NONE] = { .name = "", .prefix = "" },
-	[CHECK_INTACT] = { .name = "intact", .prefix = "checked: intact" },
-	[CHECK_REPAIRED] = { .name = "repaired", .prefix = "checked: repaired" },
-	[CHECK_SKIPPED] = { .name = "skipped", .prefix = "not checked: " },
-	[CHECK_DAMAGED] = { .name = "damaged", .prefix = "damaged: " },
-};
-
 enum copy_check copy_check(const struct copy *copy)
 {
-	if (copy->error.len == 0 || slice_starts_with(copy->error, ONLY_ROOT_TEXT))
-		return CHECK_NONE;
-	for (enum copy_check check = CHECK_INTACT; check <= CHECK_DAMAGED; check++)
-		if (slice_starts_with(copy->error, checks[check].prefix))
-			return check == CHECK_DAMAGED || copy->state == COPY_PINNED ? check
-										    : CHECK_NONE;
-	return CHECK_NONE;
-}
-
-const char *copy_check_prefix(enum copy_check check)
-{
-	return checks[check].prefix;
-}
-
-struct slice copy_check_details(const struct copy *copy)
-{
-	const size_t skip = strlen(checks[copy_check(copy)].prefix);
-
-	assert(skip > 0);
-	return SLICE_OF(copy->error.ptr + skip, copy->error.len - skip);
+	return copy->check == CHECK_DAMAGED || copy->state == COPY_PINNED ? copy->check
+									  : CHECK_NONE;
 }
 
 const char *copy_check_name(enum copy_check check)
 {
-	return checks[check].name;
+	static const char *const names[] = {
+		[CHECK_NONE] = "",
+		[CHECK_INTACT] = "intact",
+		[CHECK_REPAIRED] = "repaired",
+		[CHECK_SKIPPED] = "skipped",
+		[CHECK_DAMAGED] = "damaged",
+	};
+
+	assert(check < ARRAY_LEN(names));
+	return names[check];
+}
+
+struct copy_text copy_trouble(const struct copy *copy)
+{
+	const enum copy_check check = copy_check(copy);
+	struct copy_text out;
+
+	if (check == CHECK_DAMAGED)
+		(void)snprintf(out.text, sizeof(out.text), "damaged: %.*s%s%.*s",
+			       SLICE_FMT(copy->finding), copy->error.len > 0 ? "; " : "",
+			       SLICE_FMT(copy->error));
+	else if (check == CHECK_SKIPPED)
+		(void)snprintf(out.text, sizeof(out.text), "not checked: %.*s",
+			       SLICE_FMT(copy->finding));
+	else
+		(void)snprintf(out.text, sizeof(out.text), "%.*s", SLICE_FMT(copy->error));
+	return out;
 }
 
 /* ---- the state ---- */
 
 enum pin_mode copy_found_mode(const struct copy *copy)
 {
-	return slice_eq_str(copy->error, FOUND_DIRECT) ? PIN_DIRECT : PIN_RECURSIVE;
+	return copy->found == FOUND_DIRECT ? PIN_DIRECT : PIN_RECURSIVE;
 }
 
 bool copy_was_uploaded(const struct copy *copy)
 {
-	return slice_eq_str(copy->error, FOUND_UPLOADED);
+	return copy->found == FOUND_UPLOADED;
 }
 
 static enum copy_order order_of(const struct copy *c)
@@ -70,13 +69,12 @@ static enum copy_report report_of(const struct copy *c)
 		return REPORT_CURRENT;
 	if (c->state_gen < c->gen) /* see copy_reason_to_store() */
 		return c->desired && c->reason == REASON_CHANGED ? REPORT_CARRIED : REPORT_OUTDATED;
-	/* The answer to an order has a stamp above that order's generation. */
-	return c->state == COPY_PINNED && c->stamp <= c->state_gen ? REPORT_FOUND : REPORT_AHEAD;
+	return c->state == COPY_PINNED && c->found != FOUND_NONE ? REPORT_FOUND : REPORT_AHEAD;
 }
 
 static enum copy_holding holding_of(const struct copy *c, enum copy_report report)
 {
-	const enum copy_holding stated = copy_stated_holding(c), ordered = holding_of_mode(c->mode);
+	const enum copy_holding stated = c->held, ordered = holding_of_mode(c->mode);
 
 	if (c->state == COPY_UNPINNED)
 		return HOLDS_NOTHING;
@@ -84,9 +82,7 @@ static enum copy_holding holding_of(const struct copy *c, enum copy_report repor
 		return stated == HOLDS_NOTHING ? HOLDS_NOTHING : HOLDS_ROOT;
 	if (report == REPORT_FOUND)
 		return holding_of_mode(copy_found_mode(c));
-	if (slice_starts_with(c->error, ONLY_ROOT_TEXT))
-		return HOLDS_ROOT;
-	if (stated == HOLDS_NOTHING) /* an earlier release has sent or stored the report */
+	if (stated == HOLDS_NOTHING)
 		return ordered;
 	if (report == REPORT_AHEAD)
 		return stated;
@@ -137,12 +133,6 @@ struct copy_status copy_status(const struct copy *copy)
 	return s;
 }
 
-/* A pinned copy has no retry, so its next_at is set only while its measurement is pending. */
-bool copy_size_is_estimate(const struct copy *copy)
-{
-	return copy->state == COPY_PINNED && copy->next_at != 0;
-}
-
 bool copy_is_kept_unordered(const struct copy *copy)
 {
 	return !copy->desired && report_of(copy) == REPORT_FOUND && copy_measured_size(copy) > 0;
@@ -156,7 +146,7 @@ bool copy_is_narrowing(const struct copy *copy)
 
 bool copy_survives_as_dag(const struct copy *copy)
 {
-	return copy_is_survivor(copy) && copy_stated_holding(copy) == HOLDS_DAG;
+	return copy_is_survivor(copy) && copy->held == HOLDS_DAG;
 }
 
 bool copy_has_failed(const struct copy *copy)
@@ -166,8 +156,7 @@ bool copy_has_failed(const struct copy *copy)
 
 bool copy_is_first_fetch(const struct copy *copy)
 {
-	return copy->state == COPY_PINNING && copy->size == 0 &&
-	       copy_stated_holding(copy) == HOLDS_NOTHING;
+	return copy->state == COPY_PINNING && copy->size == 0 && copy->held == HOLDS_NOTHING;
 }
 
 /* ---- the use ---- */
@@ -198,7 +187,7 @@ static enum copy_holding measured_holding(const struct copy *c, const struct cop
 {
 	if (copy_is_kept_unordered(c))
 		return s->holds;
-	if (copy_stated_holding(c) == HOLDS_ROOT && s->health != COPY_DAMAGED)
+	if (c->held == HOLDS_ROOT && s->health != COPY_DAMAGED)
 		return HOLDS_ROOT;
 	if (s->order != COPY_ORDER_KEEP || c->mode != PIN_DIRECT)
 		return HOLDS_DAG;
@@ -210,7 +199,7 @@ static bool had_content(const struct copy *c, const struct copy_status *s, enum 
 {
 	if (s->health == COPY_DAMAGED)
 		return true;
-	if (copy_stated_holding(c) == HOLDS_ROOT)
+	if (c->held == HOLDS_ROOT)
 		return needed == HOLDS_ROOT;
 	return s->holds != HOLDS_NOTHING || c->size > 0;
 }
@@ -220,7 +209,7 @@ static bool may_have_fetched(const struct copy *c, const struct copy_status *s)
 {
 	if (s->was_complete)
 		return false;
-	if (copy_partial(c).bytes > 0)
+	if (c->partial.bytes > 0)
 		return true;
 	return s->order == COPY_ORDER_KEEP && (c->state == COPY_PINNING || copy_has_failed(c));
 }
@@ -256,10 +245,10 @@ struct copy_use copy_use(const struct copy *copy, struct copy_need need)
 
 bool copy_hides_dag(const struct copy *c)
 {
-	return c->mode == PIN_DIRECT && copy_settled(c) && copy_stated_holding(c) == HOLDS_DAG;
+	return c->mode == PIN_DIRECT && copy_settled(c) && c->held == HOLDS_DAG;
 }
 
-/* ---- encoding ---- */
+/* ---- orders and presentation ---- */
 
 enum copy_reason copy_reason_to_store(const struct copy *before, enum copy_reason reason)
 {
@@ -276,7 +265,7 @@ enum copy_reason copy_reason_to_store(const struct copy *before, enum copy_reaso
 static bool is_unsettled_root(const struct copy *c)
 {
 	if (copy_is_survivor(c))
-		return slice_starts_with(c->error, ONLY_ROOT_TEXT);
+		return c->held == HOLDS_ROOT && c->mode != PIN_DIRECT;
 	return copy_counts_for(c, PIN_DIRECT) && !copy_settled(c);
 }
 
@@ -287,12 +276,12 @@ static struct copy as_pinned_root(const struct copy *c)
 	shown.state = COPY_PINNED;
 	shown.state_gen = c->gen;
 	shown.size = copy_use(c, (struct copy_need){ .mode = PIN_DIRECT }).size;
-	copy_set_partial(&shown, (struct copy_partial){ 0 });
+	shown.partial = (struct copy_partial){ 0 };
 	shown.attempts = 0;
 	shown.failure = FAILURE_NONE;
 	shown.next_at = shown.failing_since = 0;
-	if (copy_check(c) == CHECK_NONE)
-		shown.error = (struct slice){ 0 };
+	shown.is_estimate = false;
+	shown.error = (struct slice){ 0 };
 	return shown;
 }
 
@@ -301,11 +290,11 @@ static struct copy without_root(const struct copy *c)
 {
 	struct copy shown = *c;
 
-	copy_set_holding(&shown, HOLDS_NOTHING);
+	shown.held = HOLDS_NOTHING;
 	shown.size = 0;
 	if (c->state == COPY_PINNED) {
 		shown.state = COPY_QUEUED;
-		shown.next_at = 0;
+		shown.is_estimate = false;
 		shown.error = (struct slice){ 0 };
 	}
 	return shown;
@@ -315,7 +304,7 @@ struct copy copy_for_mode(const struct copy *copy, enum pin_mode mode)
 {
 	if (mode == PIN_DIRECT)
 		return is_unsettled_root(copy) ? as_pinned_root(copy) : *copy;
-	if (copy_stated_holding(copy) == HOLDS_ROOT && !copy_is_damaged(copy))
+	if (copy->held == HOLDS_ROOT && !copy_is_damaged(copy))
 		return without_root(copy);
 	return *copy;
 }

@@ -1,24 +1,11 @@
 /*
  * copy_status.h -- the state of a copy, and what the copy is good for.  Pure.
  *
- * Servers of earlier releases must be able to read every copy, so several facts are encoded in its old fields: in
- * the error text, in `next_at`, in the reason of the order, and in the relation of its three versions.  Only this
- * module decodes them.  A new fact gets an optional column instead, as `held` has.
+ * It derives both from the fields of the order and of the last report, and from the relation of their versions.
  */
 #pragma once
 
 #include "model/copy.h"
-
-/* Error texts in the report of a pin that was found. */
-#define FOUND_DIRECT   "found as a direct pin"
-#define FOUND_UPLOADED "pinned by an upload"
-
-/* The error text of a refused removal that found a direct pin behind a recursive order.  It is no damage, but
- * earlier releases would count the copy as a DAG without it. */
-#define ONLY_ROOT_TEXT "damaged: only the root block is pinned"
-
-/* The error text of a damaged copy whose details are not for the reader. */
-#define DAMAGE_SUMMARY "damaged: a block is missing or corrupt"
 
 enum copy_order {
 	COPY_ORDER_NONE, /* no planner has decided about the copy */
@@ -51,15 +38,6 @@ enum copy_progress {
 	PROGRESS_CONTRARY, /* a copy to keep is gone, or a removal was refused (rule R11) */
 };
 
-/* What the last check of a copy's blocks has found.  A background check of a sound copy records nothing. */
-enum copy_check {
-	CHECK_NONE,
-	CHECK_INTACT,
-	CHECK_REPAIRED,
-	CHECK_SKIPPED, /* followed by the reason */
-	CHECK_DAMAGED, /* followed by the damage and, after a semicolon, by why its repair failed */
-};
-
 struct copy_status {
 	enum copy_holding holds; /* by the last report, but no more than a known order keeps */
 	enum copy_health health;
@@ -70,7 +48,7 @@ struct copy_status {
 	bool is_gone;      /* the worker has seen that there is no pin, and no order has followed */
 };
 
-/* Decodes a copy. */
+/* Derives it. */
 struct copy_status copy_status(const struct copy *copy);
 
 /* What a request needs of a copy.  Whether it allows the copy's node is a separate question: request_allows(). */
@@ -111,12 +89,16 @@ static inline bool copy_counts_for(const struct copy *c, uint8_t mode)
 
 /* The result of the last check, if the copy records one. */
 enum copy_check copy_check(const struct copy *copy);
-/* The start of the error text that records a result. */
-const char *copy_check_prefix(enum copy_check check);
-/* The rest of that text. */
-struct slice copy_check_details(const struct copy *copy);
 /* "intact", "repaired", "skipped" or "damaged". */
 const char *copy_check_name(enum copy_check check);
+
+struct copy_text {
+	char text[2 * COPY_TEXT_MAX + 16];
+};
+
+/* For people: what is wrong with the copy, such as "damaged: block B is missing; no provider sends it".  Empty if
+ * nothing is.  No decision may depend on it. */
+struct copy_text copy_trouble(const struct copy *copy);
 
 /* Also true for a damaged copy that has been lost since. */
 static inline bool copy_is_damaged(const struct copy *c)
@@ -178,16 +160,13 @@ bool copy_has_failed(const struct copy *copy);
 /* The last report is of a running fetch, and the copy has never held anything. */
 bool copy_is_first_fetch(const struct copy *copy);
 
-/* True if `size` is what the root's links claim, and the DAG has not been measured yet. */
-bool copy_size_is_estimate(const struct copy *copy);
-
 /* The size; 0 if it is unknown or an estimate. */
 static inline uint64_t copy_measured_size(const struct copy *c)
 {
-	return copy_size_is_estimate(c) ? 0 : c->size;
+	return c->is_estimate ? 0 : c->size;
 }
 
-/* ---- encoding ---- */
+/* ---- orders and presentation ---- */
 
 /* The reason to store with an order to keep the copy `before`.  It replaces `reason` where that would
  * change whether the copy counts for a direct request. */

@@ -16,12 +16,13 @@
 #define NOW(s)     .stamp = STAMP, .state_gen = GEN, .state = COPY_##s
 #define EARLIER(s) .stamp = STAMP, .state_gen = GEN - 1, .state = COPY_##s
 #define AHEAD(s)   .stamp = STAMP, .state_gen = GEN + 1, .state = COPY_##s
-#define FOUND      .stamp = STAMP, .state_gen = STAMP, .state = COPY_PINNED
-#define HELD(h)    .held_stamp = STAMP, .held = HOLDS_##h
+#define FOUND(as)  .stamp = STAMP, .state_gen = STAMP, .state = COPY_PINNED, .found = FOUND_##as
+#define HELD(h)    .held = HOLDS_##h
 #define CHANGED    .reason = REASON_CHANGED
 #define LOST       .reason = REASON_LOST
 #define TEXT(t)    .error = { .ptr = (const uint8_t *)(t), .len = sizeof(t) - 1 }
 #define SIZED      .size = 7
+#define DAMAGED    .check = CHECK_DAMAGED
 
 /* The uses for a direct and a recursive request: Vouches, Counts, charged ($), Serves, Relay source, sPare, Lost,
  * Had content, has a siZe, and serves as Damaged or Unfinished. */
@@ -46,19 +47,16 @@ static const struct {
 	ROW("a DAG behind a direct order may go at any time", "VC$SRHZ", "H", KEEP_ROOT,
 	    NOW(PINNED), HELD(DAG), SIZED),
 	ROW("an estimate is not charged", "VC$SRH", "VC$SRH", KEEP_DAG, NOW(PINNED), SIZED,
-	    .next_at = 1),
+	    .is_estimate = true),
 	ROW("a skipped check is no damage", "VC$SRH", "VC$SRH", KEEP_DAG, NOW(PINNED),
-	    TEXT("not checked: timeout")),
+	    .check = CHECK_SKIPPED),
 	ROW("a damaged copy is only the last resort of a read", "HD", "HD", KEEP_DAG, NOW(ERROR),
-	    TEXT(DAMAGE_SUMMARY)),
-	ROW("also if it is reported as pinned", "HD", "HD", KEEP_DAG, NOW(PINNED),
-	    TEXT(DAMAGE_SUMMARY)),
-	ROW("a damaged root is no part of a DAG", "HD", "H", KEEP_ROOT, NOW(ERROR),
-	    TEXT(DAMAGE_SUMMARY)),
-	ROW("a damaged copy can be lost", "LH", "LH", KEEP_DAG, LOST, EARLIER(PINNED),
-	    TEXT(DAMAGE_SUMMARY)),
-	ROW("or removed", "H", "H", REMOVE, NOW(UNPINNED), TEXT(DAMAGE_SUMMARY)),
-	ROW("an old worker does not say what has arrived", "U", "U", KEEP_DAG, NOW(ERROR)),
+	    DAMAGED),
+	ROW("also if it is reported as pinned", "HD", "HD", KEEP_DAG, NOW(PINNED), DAMAGED),
+	ROW("a damaged root is no part of a DAG", "HD", "H", KEEP_ROOT, NOW(ERROR), DAMAGED),
+	ROW("a damaged copy can be lost", "LH", "LH", KEEP_DAG, LOST, EARLIER(PINNED), DAMAGED),
+	ROW("or removed", "H", "H", REMOVE, NOW(UNPINNED), DAMAGED),
+	ROW("a failure need not say what has arrived", "U", "U", KEEP_DAG, NOW(ERROR)),
 	ROW("a retry deletes no block", "U", "U", KEEP_DAG, EARLIER(ERROR)),
 	ROW("nor does a move to another node", "U", "U", REMOVE, EARLIER(ERROR), HELD(NOTHING),
 	    .partial.bytes = 1),
@@ -69,10 +67,6 @@ static const struct {
 	ROW("and its fetch", "C$SRHZ", "U", KEEP_DAG, NOW(PINNING), HELD(ROOT), SIZED),
 	ROW("and its failure", "C$SRHZ", "U", KEEP_DAG, NOW(ERROR), HELD(ROOT), SIZED),
 	ROW("and its retry", "C$SRHZ", "U", KEEP_DAG, CHANGED, EARLIER(ERROR), HELD(ROOT), SIZED),
-	ROW("an old server has left `held` stale", "U", "U", KEEP_DAG, NOW(ERROR),
-	    .held = HOLDS_ROOT, .held_stamp = STAMP - 1),
-	ROW("which does not reduce a DAG either", "VC$SRH", "VC$SRH", KEEP_DAG, NOW(PINNED),
-	    .held = HOLDS_ROOT, .held_stamp = STAMP - 1),
 	ROW("a DAG that is being reduced keeps its root, but not its size", "C$SRH", "H", KEEP_ROOT,
 	    CHANGED, EARLIER(PINNED), HELD(DAG), SIZED),
 	ROW("the reduction may have happened before the DAG was wanted again", "C$SRH", "SRH",
@@ -92,14 +86,16 @@ static const struct {
 	    SIZED),
 	ROW("a root that could not be removed is charged as a root", "$SRPHZ", "", .gen = GEN,
 	    NOW(PINNED), HELD(ROOT), SIZED),
-	ROW("earlier releases call such a root damaged", "$SRPH", "H", REMOVE, NOW(PINNED),
-	    TEXT(ONLY_ROOT_TEXT)),
-	ROW("a damaged one is not", "HD", "HD", REMOVE, NOW(PINNED), TEXT(DAMAGE_SUMMARY)),
+	ROW("also behind a recursive order", "$SRPH", "", REMOVE, NOW(PINNED), HELD(ROOT)),
+	ROW("a damaged one is not", "HD", "HD", REMOVE, NOW(PINNED), DAMAGED),
 	ROW("a removed copy", "", "", REMOVE, NOW(UNPINNED)),
 
-	ROW("a found copy is about to get an order", "RH", "RH", FOUND),
-	ROW("without one it is measured, but never scrubbed", "$SRH", "$SRHZ", FOUND, SIZED),
-	ROW("it has the mode that was found", "$SRHZ", "H", FOUND, SIZED, TEXT(FOUND_DIRECT)),
+	ROW("a found copy is about to get an order", "RH", "RH", FOUND(RECURSIVE)),
+	ROW("without one it is measured, but never scrubbed", "$SRH", "$SRHZ", FOUND(UPLOADED),
+	    SIZED),
+	ROW("it has the mode that was found", "$SRHZ", "H", FOUND(DIRECT), SIZED),
+	ROW("an error text decides nothing", "VC$SRH", "VC$SRH", KEEP_DAG, NOW(PINNED),
+	    TEXT("damaged: x")),
 };
 
 struct letters {
@@ -151,12 +147,11 @@ static uint8_t digit(unsigned *number, unsigned base)
 	return (uint8_t)value;
 }
 
-/* The combinations of all fields that are decoded.  False beyond the last. */
+/* The combinations of all fields that decide.  False beyond the last. */
 static bool combination(unsigned number, struct copy *out)
 {
 	static const uint64_t answered[] = { GEN - 1, GEN, GEN + 1, STAMP };
 	static const uint8_t reasons[] = { REASON_REQUESTED, REASON_CHANGED, REASON_LOST };
-	static const char *const errors[] = { "", DAMAGE_SUMMARY, "not checked: x", FOUND_DIRECT };
 	const enum copy_order order = digit(&number, 3);
 
 	*out = (struct copy){ .gen = order == COPY_ORDER_NONE ? 0 : GEN,
@@ -166,10 +161,11 @@ static bool combination(unsigned number, struct copy *out)
 	out->reason = reasons[digit(&number, ARRAY_LEN(reasons))];
 	out->state_gen = answered[digit(&number, ARRAY_LEN(answered))];
 	out->state = digit(&number, COPY_UNPINNED + 1);
-	out->error = slice_str(errors[digit(&number, ARRAY_LEN(errors))]);
+	out->check = digit(&number, CHECK_DAMAGED + 1);
+	out->found = digit(&number, FOUND_DIRECT + 1);
 	out->size = digit(&number, 2);
-	out->next_at = digit(&number, 2);
-	copy_set_holding(out, digit(&number, HOLDS_DAG + 1));
+	out->is_estimate = digit(&number, 2);
+	out->held = digit(&number, HOLDS_DAG + 1);
 	return number == 0;
 }
 
@@ -241,33 +237,6 @@ static void only_a_loss_changes_whether_a_kept_root_counts(void **state UNUSED)
 	}
 }
 
-static void a_new_stamp_does_not_revive_a_stale_holding(void **state UNUSED)
-{
-	struct copy fresh = { NOW(ERROR), HELD(ROOT) }, stale = fresh;
-
-	stale.stamp++;
-	copy_restamp(&fresh, STAMP + 2);
-	copy_restamp(&stale, STAMP + 2);
-	assert_int_equal(copy_stated_holding(&fresh), HOLDS_ROOT);
-	assert_int_equal(copy_stated_holding(&stale), HOLDS_NOTHING);
-}
-
-static void one_optional_fact_does_not_revive_another(void **state UNUSED)
-{
-	const struct copy_partial partial = { .state = PARTIAL_KEPT, .bytes = 1, .min_size = 2 };
-	struct copy copy = { NOW(ERROR), HELD(ROOT) };
-
-	copy.stamp++;
-	copy_set_partial(&copy, partial);
-	assert_int_equal(copy_stated_holding(&copy), HOLDS_NOTHING);
-	copy_set_holding(&copy, HOLDS_NOTHING);
-	copy_restamp(&copy, STAMP + 2);
-	assert_int_equal(copy_partial(&copy).min_size, 2);
-	copy.stamp++;
-	copy_set_holding(&copy, HOLDS_ROOT);
-	assert_int_equal(copy_partial(&copy).state, PARTIAL_UNKNOWN);
-}
-
 static void each_mode_is_shown_its_own_part_of_a_copy(void **state UNUSED)
 {
 	const struct copy c = { KEEP_DAG,        NOW(ERROR),    HELD(ROOT),  SIZED,
@@ -283,6 +252,18 @@ static void each_mode_is_shown_its_own_part_of_a_copy(void **state UNUSED)
 	assert_int_equal(dag.size, 0);
 }
 
+static void the_trouble_names_the_damage_and_the_failure_of_its_repair(void **state UNUSED)
+{
+	struct copy c = { KEEP_DAG, NOW(ERROR), TEXT("stalled") };
+
+	assert_string_equal(copy_trouble(&c).text, "stalled");
+	c.check = CHECK_DAMAGED;
+	c.finding = SLICE_LIT("block b is missing");
+	assert_string_equal(copy_trouble(&c).text, "damaged: block b is missing; stalled");
+	c.error.len = 0;
+	assert_string_equal(copy_trouble(&c).text, "damaged: block b is missing");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -290,9 +271,8 @@ int main(void)
 		cmocka_unit_test(a_direct_pin_of_a_raw_block_has_all_bytes_but_not_the_mode),
 		cmocka_unit_test(every_combination_has_the_uses_of_its_state),
 		cmocka_unit_test(only_a_loss_changes_whether_a_kept_root_counts),
-		cmocka_unit_test(a_new_stamp_does_not_revive_a_stale_holding),
-		cmocka_unit_test(one_optional_fact_does_not_revive_another),
 		cmocka_unit_test(each_mode_is_shown_its_own_part_of_a_copy),
+		cmocka_unit_test(the_trouble_names_the_damage_and_the_failure_of_its_repair),
 	};
 
 	return cmocka_run_group_tests_name("model/copy_status", tests, NULL, NULL);

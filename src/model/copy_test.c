@@ -69,11 +69,15 @@ static struct copy halves(uint64_t gen, uint64_t stamp)
 		c.attempts = (uint16_t)(stamp * 11);
 		c.adopted = stamp % 2;
 		c.error = SLICE_OF("stalled for long", stamp % 16);
+		c.check = stamp % (CHECK_DAMAGED + 1);
+		c.finding = SLICE_OF("block b is gone", stamp % 15);
+		c.found = stamp % (FOUND_UPLOADED + 1);
+		c.is_estimate = stamp % 3 == 0;
 		c.size = stamp * 13;
 		c.next_at = (int64_t)stamp * 17;
 		c.failing_since = (int64_t)stamp * 19;
 		c.observed_at = (int64_t)stamp * 23;
-		copy_set_holding(&c, (enum copy_holding)(stamp % 3));
+		c.held = (enum copy_holding)(stamp % 3);
 	}
 	return c;
 }
@@ -87,7 +91,8 @@ static bool same(const struct copy *a, const struct copy *b)
 	       a->attempts == b->attempts && a->adopted == b->adopted &&
 	       slice_eq(a->error, b->error) && a->size == b->size && a->next_at == b->next_at &&
 	       a->failing_since == b->failing_since && a->observed_at == b->observed_at &&
-	       a->held == b->held && a->held_stamp == b->held_stamp;
+	       a->held == b->held && a->check == b->check && slice_eq(a->finding, b->finding) &&
+	       a->found == b->found && a->is_estimate == b->is_estimate;
 }
 
 static struct copy merged(struct copy a, struct copy b)

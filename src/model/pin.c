@@ -45,9 +45,10 @@ const char *copy_failure_name(enum copy_failure why)
 		[FAILURE_INVALID] = "invalid",
 		[FAILURE_OTHER] = "other",
 		[FAILURE_DENIED] = "denied",
+		[FAILURE_QUOTA] = "quota",
 	};
 
-	assert(why <= FAILURE_DENIED);
+	assert(why <= FAILURE_QUOTA);
 	return names[why];
 }
 

@@ -67,6 +67,7 @@ enum copy_failure {
 	FAILURE_INVALID = 5,     /* Kubo cannot walk this CID; retrying will not help soon */
 	FAILURE_OTHER = 6,
 	FAILURE_DENIED = 7, /* the content is on the deny list: it is not fetched */
+	FAILURE_QUOTA = 8,  /* the owner's quota has stopped the fetch */
 };
 
 const char *pin_status_name(enum pin_status status); /* "queued", ... "expiring" */

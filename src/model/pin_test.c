@@ -31,7 +31,7 @@ static void unknown_statuses_do_not_parse(void **state UNUSED)
 
 static void names_of_states_failures_and_reasons_are_told_apart(void **state UNUSED)
 {
-	for (unsigned i = 0; i <= FAILURE_DENIED; i++)
+	for (unsigned i = 0; i <= FAILURE_QUOTA; i++)
 		for (unsigned j = 0; j < i; j++)
 			assert_string_not_equal(copy_failure_name((enum copy_failure)i),
 						copy_failure_name((enum copy_failure)j));

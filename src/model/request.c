@@ -211,7 +211,7 @@ static bool copy_failed(const struct request *r, const struct copy *c, int64_t n
 		return false;
 	if (s.progress == PROGRESS_FAILED && c->failure == FAILURE_DENIED)
 		return true;
-	if (s.progress != PROGRESS_WAITING && copy_partial(c).limit != FETCH_LIMIT_NONE)
+	if (s.progress != PROGRESS_WAITING && c->partial.limit != FETCH_LIMIT_NONE)
 		return true;
 	return c->attempts >= COPY_FAILED_ATTEMPTS ||
 	       (c->failing_since > 0 && now_us - c->failing_since >= COPY_FAILED_US);

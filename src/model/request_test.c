@@ -609,7 +609,7 @@ static struct copy copy_of_letter(char letter, uint32_t peer_no)
 			      .attempts = failed ? COPY_FAILED_ATTEMPTS : damaged,
 			      .observed_at = 1000,
 			      .failing_since = failed || damaged ? 1000 : 0,
-			      .error = slice_str(damaged ? "damaged: block b is corrupt" : "") };
+			      .check = damaged ? CHECK_DAMAGED : CHECK_NONE };
 }
 
 static void the_status_follows_the_content(void **state UNUSED)

@@ -75,7 +75,7 @@ static bool has_searched(const struct copy *copy, struct fetch_sample sample)
 {
 	if (sample.running_us >= UNFINISHED_SEARCH_US)
 		return true;
-	return copy->failure == FAILURE_STALLED && copy_partial(copy).state == PARTIAL_NONE;
+	return copy->failure == FAILURE_STALLED && copy->partial.state == PARTIAL_NONE;
 }
 
 static void merge(struct copy_partial *into, struct copy_partial from)
@@ -99,7 +99,7 @@ struct unfinished_pin unfinished_of(const struct copy *copies, const struct fetc
 
 	for (size_t i = 0; i < n; i++) {
 		const struct copy_use use = copy_use(&copies[i], need);
-		struct copy_partial partial = copy_partial(&copies[i]);
+		struct copy_partial partial = copies[i].partial;
 
 		if (use.serves || use.serves_damaged)
 			return (struct unfinished_pin){ 0 };
@@ -137,7 +137,7 @@ size_t unfinished_notes(const struct unfinished_pin *u, const char *notes[UNFINI
 
 const char *unfinished_risk(const struct copy *copy, bool node_is_nearly_full)
 {
-	const struct copy_partial partial = copy_partial(copy);
+	const struct copy_partial partial = copy->partial;
 
 	if (partial.state == PARTIAL_UNKNOWN && copy->failure == FAILURE_STALLED)
 		return "The node's worker does not report that it protects any blocks that have "

@@ -19,7 +19,7 @@ static struct copy stalled(struct copy_partial partial)
 			     .state = COPY_ERROR,
 			     .failure = FAILURE_STALLED };
 
-	copy_set_partial(&copy, partial);
+	copy.partial = partial;
 	return copy;
 }
 

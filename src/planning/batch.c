@@ -92,9 +92,8 @@ void batch_add_observed(struct batch *batch, struct slice cid, const struct copy
 {
 	struct item *it = find(batch, cid);
 	struct replan_item *item = &it->item;
-	struct copy half = *observed;
+	const struct copy half = copy_clone(observed, batch->mem);
 
-	half.error = arena_copy(batch->mem, observed->error);
 	for (size_t i = 0; i < item->n_observed; i++) {
 		if (it->observed[i].peer_no != half.peer_no)
 			continue;

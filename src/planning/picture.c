@@ -28,7 +28,7 @@ static const struct copy *above_tombstone(const struct copy *report, const struc
 			return report;
 	raised = arena_new_of(mem, struct copy);
 	*raised = *report;
-	copy_restamp(raised, view->next);
+	raised->stamp = view->next;
 	return raised;
 }
 

@@ -16,7 +16,7 @@ static bool overtakes_a_removal(enum copy_state state, enum copy_holding held)
 	struct copy late = { .peer_no = 1, .state_gen = 10, .stamp = 11, .state = (uint8_t)state };
 	struct picture p = { 0 };
 
-	copy_set_holding(&late, held);
+	late.held = held;
 	picture_take_reports(&p, &(struct cid_view){ .copies = &removed, .n_copies = 1 },
 			     &(struct replan_item){ .observed = &late, .n_observed = 1 }, mem);
 	assert_int_equal(p.n_reported, 0);

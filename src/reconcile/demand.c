@@ -128,7 +128,7 @@ static bool has_begun(const struct copy *c)
 {
 	if (copy_use(c, (struct copy_need){ .mode = PIN_DIRECT }).had_content)
 		return true;
-	return copy_is_first_fetch(c) || copy_partial(c).state > PARTIAL_NONE;
+	return copy_is_first_fetch(c) || c->partial.state > PARTIAL_NONE;
 }
 
 /* Rows that are about to go do not count: they could not tell a second time. */
@@ -144,8 +144,8 @@ static uint64_t known_size(const struct step *s)
 			continue;
 		if (spot->copy->size > size)
 			size = spot->copy->size;
-		if (s->mode == PIN_RECURSIVE && copy_partial(spot->copy).min_size > min_size)
-			min_size = copy_partial(spot->copy).min_size;
+		if (s->mode == PIN_RECURSIVE && spot->copy->partial.min_size > min_size)
+			min_size = spot->copy->partial.min_size;
 	}
 	/* The margin keeps a fetch from trying each node that has as much room as the one that it has filled. */
 	return size >= min_size ? size : min_size + min_size / 10;

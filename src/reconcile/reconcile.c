@@ -163,6 +163,7 @@ static enum cure cure_of(uint8_t failure)
 		[FAILURE_INVALID] = CURE_NONE,
 		[FAILURE_OTHER] = CURE_PERHAPS,
 		[FAILURE_DENIED] = CURE_NONE,
+		[FAILURE_QUOTA] = CURE_NONE,
 	};
 
 	return failure < ARRAY_LEN(cures) ? cures[failure] : CURE_NONE;

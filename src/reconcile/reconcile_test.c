@@ -467,6 +467,7 @@ static void parse_copy(struct scene *s, const char **p, struct arena *mem UNUSED
 			break;
 		case '>':
 			c->state_gen = c->gen + 1000;
+			c->found = FOUND_RECURSIVE;
 			break;
 		case '<':
 			c->state_gen = c->gen - 1000;
@@ -503,14 +504,14 @@ static void parse_copy(struct scene *s, const char **p, struct arena *mem UNUSED
 			c->state_gen = c->gen - 1000;
 			break;
 		case 'x':
-			c->error = SLICE_LIT("damaged: block b is corrupt");
+			c->check = CHECK_DAMAGED;
 			fails(c, FAILURE_OTHER);
 			break;
 		case 'b':
-			copy_set_holding(c, HOLDS_ROOT);
+			c->held = HOLDS_ROOT;
 			break;
 		case 'w':
-			copy_set_holding(c, HOLDS_DAG);
+			c->held = HOLDS_DAG;
 			break;
 		default:
 			fail_msg("copy flag %s", *p - 1);

@@ -15,6 +15,7 @@ static const int64_t factors[] = {
 	[FAILURE_INVALID] = 512,   /* hardly anything will */
 	[FAILURE_OTHER] = 4,
 	[FAILURE_DENIED] = 512, /* workers are told when a list changes */
+	[FAILURE_QUOTA] = 512,  /* workers check the allowance meanwhile */
 };
 
 int64_t retry_delay_us(const struct retry_policy *policy, enum copy_failure failure,

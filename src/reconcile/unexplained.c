@@ -52,7 +52,7 @@ bool copy_is_unexplained(const struct copy *copy, const struct cid_records *reco
 }
 
 /* Any other report may be a late one, of a pin that has long been removed.  After a restore it counts
- * too, because a worker of an earlier release does not repeat it. */
+ * too, because the store may have lost the order that it answers. */
 bool copy_needs_entry(const struct copy *copy, const struct cid_records *records)
 {
 	const struct copy_status status = copy_status(copy);

@@ -24,7 +24,8 @@ struct story {
 	enum verdict verdict;
 };
 
-#define FOUND_AT(at)         .state = COPY_PINNED, .state_gen = (at), .stamp = (at)
+#define FOUND_AS(how, at)    .state = COPY_PINNED, .state_gen = (at), .stamp = (at), .found = (how)
+#define FOUND_AT(at)         FOUND_AS(FOUND_RECURSIVE, at)
 #define ANSWERED(how, order) .state = (how), .state_gen = (order), .stamp = T(20)
 
 static const struct story stories[] = {
@@ -42,11 +43,11 @@ static const struct story stories[] = {
 	  .owner = "ada",
 	  .ended = T(10) },
 	{ .name = "uploaded and removed at once",
-	  .copy = { FOUND_AT(T(9) + 5 * US_PER_S), .error = SLICE_LIT(FOUND_UPLOADED) },
+	  .copy = { FOUND_AS(FOUND_UPLOADED, T(9) + 5 * US_PER_S) },
 	  .owner = "ada",
 	  .ended = T(9) },
 	{ .name = "uploaded and removed at once on a server whose clock is a minute behind",
-	  .copy = { FOUND_AT(T(9) + 5 * US_PER_S), .error = SLICE_LIT(FOUND_UPLOADED) },
+	  .copy = { FOUND_AS(FOUND_UPLOADED, T(9) + 5 * US_PER_S) },
 	  .owner = "ada",
 	  .ended = T(9) - US_PER_MIN },
 	{ .name = "uploaded and removed at once, and found by a worker that has restarted",
@@ -73,7 +74,7 @@ static const struct story stories[] = {
 	  .allocation = "here",
 	  .verdict = ENTRY },
 	{ .name = "an upload that was cut long after an end",
-	  .copy = { FOUND_AT(T(9)), .error = SLICE_LIT(FOUND_UPLOADED) },
+	  .copy = { FOUND_AS(FOUND_UPLOADED, T(9)) },
 	  .owner = "ada",
 	  .ended = T(1),
 	  .verdict = ENTRY },

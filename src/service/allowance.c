@@ -59,7 +59,7 @@ static bool read_quota(struct store *store, uint64_t default_quota, const struct
 /* The root block of a direct pin is damaged, and the DAG is still on its first way.  A DAG keeps its size. */
 static bool had_only_root(const struct copy *copy)
 {
-	return copy_is_damaged(copy) && copy->size == 0 && copy_partial(copy).state > PARTIAL_NONE;
+	return copy_is_damaged(copy) && copy->size == 0 && copy->partial.state > PARTIAL_NONE;
 }
 
 static struct allowance allowance_of_copies(const struct cid_view *view)

@@ -96,11 +96,11 @@ const char *dependent_reason(const struct dependent *d, struct arena *mem)
 				    " copies, and only %u other nodes may hold it",
 				    rf_min, d->eligible);
 	if (d->failing && copy_check(d->failing) == CHECK_SKIPPED)
-		return arena_printf(mem, "its only other copy, on node %" PRIu32 ", is %.*s",
-				    d->failing->peer_no, SLICE_FMT(d->failing->error));
+		return arena_printf(mem, "its only other copy, on node %" PRIu32 ", is %s",
+				    d->failing->peer_no, copy_trouble(d->failing).text);
 	if (d->failing)
-		return arena_printf(mem, "its copy on node %" PRIu32 " has failed: %.*s",
-				    d->failing->peer_no, SLICE_FMT(d->failing->error));
+		return arena_printf(mem, "its copy on node %" PRIu32 " has failed: %s",
+				    d->failing->peer_no, copy_trouble(d->failing).text);
 	return arena_printf(mem, "its other copies are not all pinned yet (%u so far)", d->pinned);
 }
 

@@ -28,7 +28,8 @@ static struct cid_view view_of(const char *letters, struct copy *copies)
 				.state_gen = c != 'q',
 				.state = c == 'P' ? COPY_PINNED : COPY_ERROR,
 				.failure = c == 'f' || c == 'd' ? FAILURE_OTHER : FAILURE_NONE,
-				.error = slice_str(c == 'd' ? "damaged: block b is missing" : "")
+				.check = c == 'd' ? CHECK_DAMAGED : CHECK_NONE,
+				.finding = slice_str(c == 'd' ? "block b is missing" : "")
 			};
 	}
 	return (struct cid_view){ .copies = copies, .n_copies = n };
@@ -130,12 +131,16 @@ static void an_unordered_copy_is_whole_in_the_mode_that_was_found(void **state U
 {
 	const struct fact root_only = { .kind = FACT_CREATE, .mode = PIN_DIRECT };
 	const struct request recursive = { .create = &creation }, direct = { .create = &root_only };
-	struct copy stray = { .peer_no = 1, .state = COPY_PINNED, .state_gen = 5, .stamp = 5 };
+	struct copy stray = { .peer_no = 1,
+			      .state = COPY_PINNED,
+			      .state_gen = 5,
+			      .stamp = 5,
+			      .found = FOUND_RECURSIVE };
 
 	assert_false(request_use(&recursive, &stray).is_charged);
 	stray.size = 7;
 	assert_true(request_use(&recursive, &stray).is_charged);
-	stray.error = SLICE_LIT(FOUND_DIRECT);
+	stray.found = FOUND_DIRECT;
 	assert_false(request_use(&recursive, &stray).is_charged);
 	assert_true(request_use(&direct, &stray).is_charged);
 }

@@ -257,7 +257,7 @@ static void expect_copy(struct mending *m, const struct copy *copy)
 				     .contested = is_open && late });
 }
 
-/* By a program that wrote no size yet. */
+/* By a program that wrote no size yet, or that marked an estimate with a time of a retry. */
 static bool is_of_old(const struct expected *e, const struct peer_open *stored)
 {
 	struct peer_open is;
@@ -265,7 +265,10 @@ static bool is_of_old(const struct expected *e, const struct peer_open *stored)
 	if (e->table != TABLE_PEER_OPEN || !e->there || !stored)
 		return false;
 	is = *(const struct peer_open *)e->row;
-	is.size = 0;
+	if (is.next_at == 0 && is.attempts == 0)
+		is.next_at = stored->next_at;
+	if (stored->size == 0)
+		is.size = 0;
 	return row_eq(TABLE_PEER_OPEN, stored, &is);
 }
 

@@ -183,7 +183,7 @@ struct view_builder {
 	bool probes; /* as of a query */
 };
 void view_add_fact(struct view_builder *builder, const struct fact *fact);
-void view_add_copy(struct view_builder *builder, const struct copy *copy);
+void view_add_copy_row(struct view_builder *builder, const struct copy_row *row);
 /* Adds the facts of one CID; of one owner if that is not empty. */
 bool view_add_facts(struct store *store, struct slice cid, uint32_t bucket, struct slice owner,
 		    struct view_builder *builder, struct err *err) MUST_CHECK;

@@ -17,6 +17,7 @@ store = declare_dependency(
     'change_memos.c',
     'check.c',
     'check_all.c',
+    'copy_row.c',
     'created.c',
     'derive.c',
     'event_log.c',
@@ -54,7 +55,7 @@ foreach t : ['document_kinds', 'row_pack', 'schema']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store_kv, cmocka]), suite: 'unit')
 endforeach
-foreach t : ['created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'fallback', 'siphash', 'write_merger']
+foreach t : ['copy_row', 'created', 'cursor', 'memos', 'metered', 'shares', 'shown', 'fallback', 'siphash', 'write_merger']
   test('store/' + t, executable('store_' + t + '_test', t + '_test.c',
     dependencies: [store, cmocka]), suite: 'unit')
 endforeach

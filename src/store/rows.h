@@ -57,10 +57,16 @@ struct fact_row {
 #define GROUP_OBSERVED 2
 #define PEER_FLOOR \
 	0 /* no peer: `gen` of its desired half is the version floor of the CID (derive.h) */
+enum copy_form {
+	COPY_FORM_ENCODED = 0,
+	COPY_FORM_TYPED = 1
+}; /* of the observed half: copy_row.h */
 struct copy_row {
 	uint32_t bucket;
 	struct slice cid;
 	struct copy copy;
+	uint8_t form;        /* enum copy_form */
+	uint64_t held_stamp; /* only in COPY_FORM_ENCODED */
 };
 
 /* ((peer_no, pb), cid): what a peer should hold or let go; pb = top 12 bits of bucket.  Embedded,

@@ -133,7 +133,7 @@ static bool on_copy(void *ctx, const void *row)
 				  sizeof(*c->copy_rows));
 	c->copy_rows[c->rows.n_copies] =
 		(struct copy_row){ .bucket = r->bucket, .cid = arena_copy(c->mem, r->cid) };
-	view_add_copy(&c->rows, &r->copy);
+	view_add_copy_row(&c->rows, r);
 	return true;
 }
 

@@ -83,7 +83,7 @@ static const struct column placements_by_cid[] = {
 	VALUE_OF(GROUP_OBSERVED, 7, "stamp", U64, struct copy_row, copy.stamp),
 	VALUE_OF(GROUP_OBSERVED, 8, "state_gen", U64, struct copy_row, copy.state_gen),
 	ENUM_OF(GROUP_OBSERVED, 9, "state", COPY_UNPINNED, struct copy_row, copy.state),
-	ENUM_OF(GROUP_OBSERVED, 10, "failure", FAILURE_DENIED, struct copy_row, copy.failure),
+	ENUM_OF(GROUP_OBSERVED, 10, "failure", FAILURE_QUOTA, struct copy_row, copy.failure),
 	VALUE_OF(GROUP_OBSERVED, 11, "attempts", U16, struct copy_row, copy.attempts),
 	VALUE_OF(GROUP_OBSERVED, 12, "adopted", BOOL, struct copy_row, copy.adopted),
 	VALUE_OF(GROUP_OBSERVED, 13, "error", TEXT, struct copy_row, copy.error),
@@ -92,13 +92,18 @@ static const struct column placements_by_cid[] = {
 	VALUE_OF(GROUP_OBSERVED, 16, "failing_since", I64, struct copy_row, copy.failing_since),
 	VALUE_OF(GROUP_OBSERVED, 17, "observed_at", I64, struct copy_row, copy.observed_at),
 	ENUM_OF(GROUP_OBSERVED, 18, "held", HOLDS_DAG, struct copy_row, copy.held),
-	VALUE_OF(GROUP_OBSERVED, 19, "held_stamp", U64, struct copy_row, copy.held_stamp),
+	VALUE_OF(GROUP_OBSERVED, 19, "held_stamp", U64, struct copy_row, held_stamp),
 	ENUM_OF(GROUP_OBSERVED, 20, "partial_state", PARTIAL_COLLECTED, struct copy_row,
 		copy.partial.state),
 	ENUM_OF(GROUP_OBSERVED, 21, "fetch_limit", FETCH_LIMIT_QUOTA, struct copy_row,
 		copy.partial.limit),
 	VALUE_OF(GROUP_OBSERVED, 22, "partial_bytes", U64, struct copy_row, copy.partial.bytes),
 	VALUE_OF(GROUP_OBSERVED, 23, "min_size", U64, struct copy_row, copy.partial.min_size),
+	ENUM_OF(GROUP_OBSERVED, 24, "form", COPY_FORM_TYPED, struct copy_row, form),
+	ENUM_OF(GROUP_OBSERVED, 25, "last_check", CHECK_DAMAGED, struct copy_row, copy.check),
+	VALUE_OF(GROUP_OBSERVED, 26, "finding", TEXT, struct copy_row, copy.finding),
+	ENUM_OF(GROUP_OBSERVED, 27, "found", FOUND_UPLOADED, struct copy_row, copy.found),
+	VALUE_OF(GROUP_OBSERVED, 28, "is_estimate", BOOL, struct copy_row, copy.is_estimate),
 };
 
 static const struct column pins_by_peer[] = {

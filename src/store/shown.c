@@ -24,12 +24,13 @@ static struct copy shown_copy(const struct owner_pin *row, const struct copy *fr
 	if (!told && copy_status(&c).progress == PROGRESS_FAILED)
 		copy_show_waiting(&c);
 	if (!told) {
-		copy_set_partial(&c, (struct copy_partial){ 0 });
+		c.partial = (struct copy_partial){ 0 };
 		c.attempts = 0;
 		c.failure = FAILURE_NONE;
-		c.error = copy_is_damaged(from) ? SLICE_LIT(DAMAGE_SUMMARY)
-						: (struct slice){ NULL, 0 };
-		c.next_at = copy_size_is_estimate(from) ? c.next_at : 0;
+		c.error = (struct slice){ 0 };
+		c.check = copy_is_damaged(from) ? CHECK_DAMAGED : CHECK_NONE;
+		c.finding = slice_str(copy_is_damaged(from) ? "a block is missing or corrupt" : "");
+		c.next_at = 0;
 	} else if (c.attempts > 1 && c.failing_since < made_at) {
 		c.attempts = 1; /* at least; how many there were before is not theirs */
 	}

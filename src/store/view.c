@@ -1,3 +1,4 @@
+#include "store/copy_row.h"
 #include "store/handle.h"
 
 void view_add_fact(struct view_builder *b, const struct fact *fact)
@@ -6,14 +7,17 @@ void view_add_fact(struct view_builder *b, const struct fact *fact)
 	b->facts[b->n_facts++] = fact_copy(b->mem, fact);
 }
 
-void view_add_copy(struct view_builder *b, const struct copy *copy)
+static void add_copy(struct view_builder *b, const struct copy *copy)
 {
-	struct copy *c;
-
 	b->copies = arena_grow(b->mem, b->copies, b->n_copies, &b->cap_copies, sizeof(*b->copies));
-	c = &b->copies[b->n_copies++];
-	*c = *copy;
-	c->error = arena_copy(b->mem, copy->error);
+	b->copies[b->n_copies++] = copy_clone(copy, b->mem);
+}
+
+void view_add_copy_row(struct view_builder *b, const struct copy_row *row)
+{
+	const struct copy copy = copy_of_row(row);
+
+	add_copy(b, &copy);
 }
 
 static bool on_fact(void *ctx, const void *row)
@@ -24,7 +28,7 @@ static bool on_fact(void *ctx, const void *row)
 
 static bool on_copy(void *ctx, const void *row)
 {
-	view_add_copy(ctx, &((const struct copy_row *)row)->copy);
+	view_add_copy_row(ctx, row);
 	return true;
 }
 
@@ -344,7 +348,7 @@ struct cid_view store_keep_view(const struct cid_view *view, struct arena *mem)
 	for (size_t i = 0; i < view->n_facts; i++)
 		view_add_fact(&b, &view->facts[i]);
 	for (size_t i = 0; i < view->n_copies; i++)
-		view_add_copy(&b, &view->copies[i]);
+		add_copy(&b, &view->copies[i]);
 	kept.cid = arena_copy(mem, view->cid);
 	kept.facts = b.facts;
 	kept.copies = b.copies;
@@ -401,9 +405,9 @@ static void copy_write(const struct copy *copy, struct slice cid, uint32_t bucke
 {
 	struct copy_row *row = arena_new_of(out->mem, struct copy_row);
 
+	*row = copy_row_of(copy);
 	row->bucket = bucket;
 	row->cid = cid;
-	row->copy = *copy;
 	write_list_add(out, (struct store_write){ .table = TABLE_PLACEMENTS_BY_CID,
 						  .kind = kind,
 						  .group = group,

@@ -243,7 +243,7 @@ static void tell_copies(struct sim *sim, const struct truth *t, unsigned c,
 						  : "not pinned",
 					  copy->mode == PIN_DIRECT ? "direct" : "recursive",
 					  (unsigned long long)copy->size,
-					  copy_size_is_estimate(copy) ? " estimated" : "",
+					  copy->is_estimate ? " estimated" : "",
 					  SLICE_FMT(copy->error));
 	}
 }

@@ -104,9 +104,9 @@ void sim_check_limit_report(struct sim *sim, const struct bus_msg *report)
 	const unsigned c = sim_cid_of(sim, report->cid), node = sim_node_of_peer(report->sender_id);
 	const struct copy *copy = &report->copy;
 
-	if (c == SIM_CIDS || node == SIM_NODES || copy_partial(copy).limit == FETCH_LIMIT_NONE)
+	if (c == SIM_CIDS || node == SIM_NODES || copy->partial.limit == FETCH_LIMIT_NONE)
 		return;
-	if (copy->size == 0 || copy_stated_holding(copy) == HOLDS_ROOT || copy->attempts != 1)
+	if (copy->size == 0 || copy->held == HOLDS_ROOT || copy->attempts != 1)
 		return;
 	if (!fake_kubo_pin(sim->kubos, node, sim->texts[c]) &&
 	    fake_kubo_has(sim->kubos, node, sim->texts[c]))
@@ -129,7 +129,7 @@ static bool is_free_of_quota(const struct truth *t)
 		const struct copy *copy = &t->view.copies[i];
 
 		/* The DAG has been complete.  The fake Kubo gives a root block the size of its DAG. */
-		if (copy->size > 4 * MB && copy_stated_holding(copy) != HOLDS_ROOT)
+		if (copy->size > 4 * MB && copy->held != HOLDS_ROOT)
 			return true;
 	}
 	return false;
@@ -143,7 +143,7 @@ void sim_check_quota(struct sim *sim, const struct truth *truths,
 		     i++) {
 			const struct copy *copy = &truths[c].view.copies[i];
 
-			if (!copy->desired || copy_partial(copy).limit != FETCH_LIMIT_QUOTA)
+			if (!copy->desired || copy->partial.limit != FETCH_LIMIT_QUOTA)
 				continue;
 			for (unsigned n = 0; n < SIM_NODES; n++)
 				if (peer_nos[n] == copy->peer_no && !sim->dead[n])

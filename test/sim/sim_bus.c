@@ -51,7 +51,7 @@ static void put(struct sim_bus *b, const struct bus_msg *msg)
 	m->msg = *msg;
 	m->msg.cid = arena_copy(m->mem, msg->cid);
 	m->msg.owner = arena_copy(m->mem, msg->owner);
-	m->msg.copy.error = arena_copy(m->mem, msg->copy.error);
+	m->msg.copy = copy_clone(&msg->copy, m->mem);
 	m->msg.sender_id = (struct slice){ 0 };
 	m->msg.origins = slice_list_copy(m->mem, msg->origins);
 	m->due = b->sim->now;

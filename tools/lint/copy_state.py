@@ -14,13 +14,14 @@ CODECS = (
     "bus/bus_json.c",
     "bus/nats/streams.c",
     "remote/agent/remote_cluster.c",
+    "store/copy_row.c",
     "store/rows.h",
     "store/schema.c",
 )
 WORKER = ("role/worker/",)
 RAW = re.compile(
-    r"\b(COPY_(QUEUED|PINNING|PINNED|ERROR|UNPINNED)|FOUND_(DIRECT|UPLOADED)|ONLY_ROOT_TEXT|state_gen|held_stamp"
-    r"|copy_state|copy_stated_holding|copy_check_prefix|cop(y|ies\[\w+\])(\.|->)(state|held|partial))\b"
+    r"\b(COPY_(QUEUED|PINNING|PINNED|ERROR|UNPINNED)|FOUND_(RECURSIVE|DIRECT|UPLOADED)|state_gen|held_stamp"
+    r"|copy_state|cop(y|ies\[\w+\])(\.|->)(state|held|found))\b"
 )
 COMMENT = re.compile(r"/\*.*?\*/", re.S)
 

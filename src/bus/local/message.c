@@ -13,7 +13,8 @@ static void put_slice(struct slice *s, uint8_t **at)
 struct message *message_new(const struct bus_msg *msg)
 {
 	size_t list = msg->origins.n * sizeof(struct slice);
-	size_t n = list + msg->cid.len + msg->owner.len + msg->copy.error.len;
+	size_t n =
+		list + msg->cid.len + msg->owner.len + msg->copy.error.len + msg->copy.finding.len;
 	struct message *m;
 	uint8_t *at;
 
@@ -31,6 +32,7 @@ struct message *message_new(const struct bus_msg *msg)
 	put_slice(&m->msg.cid, &at);
 	put_slice(&m->msg.owner, &at);
 	put_slice(&m->msg.copy.error, &at);
+	put_slice(&m->msg.copy.finding, &at);
 	for (size_t i = 0; i < msg->origins.n; i++)
 		put_slice(&m->msg.origins.at[i], &at);
 	return m;

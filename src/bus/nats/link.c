@@ -349,7 +349,8 @@ static void take_message(struct nats_link *l, natsMsg *raw)
 
 	if (!ack || !nats_parse_subject(natsMsg_GetSubject(raw), &topic, &key))
 		return;
-	if (!deliver(l, raw, topic, key, &why))
+	/* An outdated message needs nobody's attention, because the store has all that it says (rule R1). */
+	if (!deliver(l, raw, topic, key, &why) && !bus_json_is_outdated(nats_body(raw)))
 		dead_letter(l, raw, topic, &why);
 	nats_publish(l->conn, &(struct nats_outgoing){ .subject = ack, .body = SLICE_LIT("+ACK") });
 	c = find_consumer(l, topic, key);

@@ -175,5 +175,5 @@ const char *nats_message_id(const struct bus_msg *msg, struct arena *mem)
 		return arena_printf(mem, "%s:%u:%" PRIu64 "%s", text, msg->peer_no, c->gen,
 				    msg->root_first ? ":root" : "");
 	return arena_printf(mem, "%s:%u:%" PRIu64 ":%u%s", text, msg->peer_no, c->state_gen,
-			    c->state, copy_stated_holding(c) == HOLDS_ROOT ? ":root" : "");
+			    c->state, c->held == HOLDS_ROOT ? ":root" : "");
 }

@@ -207,7 +207,8 @@ static const struct copy *worst_copy(const struct cid_view *view)
 	for (size_t i = 0; view && i < view->n_copies; i++) {
 		const struct copy *c = &view->copies[i];
 
-		if (c->desired && copy_status(c).progress == PROGRESS_FAILED && c->error.len > 0)
+		if (c->desired && copy_status(c).progress == PROGRESS_FAILED &&
+		    (c->error.len > 0 || copy_is_damaged(c)))
 			return c;
 	}
 	return NULL;
@@ -218,9 +219,8 @@ static bool is_lost(const struct owner_pin *row, const struct pin_extra *extra)
 	return extra->view ? row_is_lost(row, extra->view) : extra->lost;
 }
 
-/* Why a copy failed.  Kubo's words may name paths and addresses of its machine: they are for
- * admins. What a deny list says is for those whom it concerns. */
-struct slice copy_error_shown(const struct copy *c, const struct pin_extra *extra)
+/* The failure in words of our own. */
+static const char *failure_text(const struct copy *c)
 {
 	static const char *const told[] = {
 		[FAILURE_STALLED] = "the fetch stalled: no provider is sending the content",
@@ -232,23 +232,31 @@ struct slice copy_error_shown(const struct copy *c, const struct pin_extra *extr
 	};
 	bool known;
 
-	if (copy_check(c) != CHECK_NONE && !copy_is_damaged(c))
-		return (struct slice){ 0 };
-	if (copy_is_damaged(c) && !extra->admin) { /* without the node's words about the repair */
-		struct slice rest = c->error;
-
-		return slice_cut(&rest, ';');
-	}
-	if (c->error.len == 0 || extra->admin || c->failure == FAILURE_DENIED)
-		return c->error;
-	if (copy_partial(c).limit == FETCH_LIMIT_QUOTA && copy_partial(c).min_size == 0)
-		return SLICE_LIT("other pins of this owner exceed its quota");
-	if (copy_partial(c).limit == FETCH_LIMIT_QUOTA)
-		return SLICE_LIT("the content exceeds the owner's quota");
-	if (copy_partial(c).limit == FETCH_LIMIT_ROOM)
-		return SLICE_LIT("the node has no room for this content");
+	if (c->partial.limit == FETCH_LIMIT_QUOTA && c->partial.min_size == 0)
+		return "other pins of this owner exceed its quota";
+	if (c->partial.limit == FETCH_LIMIT_QUOTA)
+		return "the content exceeds the owner's quota";
+	if (c->partial.limit == FETCH_LIMIT_ROOM)
+		return "the node has no room for this content";
 	known = c->failure < ARRAY_LEN(told) && told[c->failure];
-	return slice_str(told[known ? c->failure : FAILURE_OTHER]);
+	return told[known ? c->failure : FAILURE_OTHER];
+}
+
+/* Why a copy failed.  Kubo's words may name paths and addresses of its machine: they are for
+ * admins. What a deny list says is for those whom it concerns. */
+struct copy_text copy_error_shown(const struct copy *c, const struct pin_extra *extra)
+{
+	struct copy shown = *c;
+
+	if (copy_check(c) != CHECK_NONE && !copy_is_damaged(c))
+		return (struct copy_text){ "" };
+	if (extra->admin)
+		return copy_trouble(c);
+	if (copy_is_damaged(c)) /* without the node's words about the repair */
+		shown.error.len = 0;
+	else if (c->error.len > 0 && c->failure != FAILURE_DENIED)
+		shown.error = slice_str(failure_text(c));
+	return copy_trouble(&shown);
 }
 
 #define DETAILS_FULL 250 /* bytes; what comes behind so many may be cut */
@@ -286,14 +294,12 @@ static void write_details(struct json_writer *w, const struct owner_pin *row,
 	if (is_lost(row, extra) && n < DETAILS_FULL)
 		n += snprintf(text + n, sizeof(text) - (size_t)n, "; no whole copy is left");
 	if (failed && row->status != STATUS_PINNED && n < DETAILS_FULL) {
-		const struct slice error = copy_error_shown(failed, extra);
+		const struct copy_text error = copy_error_shown(failed, extra);
 
 		n += failed->failure == FAILURE_DENIED
-			     ? snprintf(text + n, sizeof(text) - (size_t)n, "; %.*s",
-					SLICE_FMT(error))
+			     ? snprintf(text + n, sizeof(text) - (size_t)n, "; %s", error.text)
 			     : snprintf(text + n, sizeof(text) - (size_t)n,
-					"; attempt %u failed: %.*s", failed->attempts,
-					SLICE_FMT(error));
+					"; attempt %u failed: %s", failed->attempts, error.text);
 	}
 	if (n >= (int)sizeof(text)) /* whoever wrote the row: what did not fit is not shown */
 		n = (int)sizeof(text) - 1;
@@ -390,7 +396,7 @@ static void write_scrub(struct json_writer *w, const struct copy *c, int64_t rou
 	json_key_cstr(w, "result", copy_check_name(check));
 	json_key_time_if(w, "time", at);
 	if (check == CHECK_SKIPPED && admin)
-		json_key_str(w, "reason", copy_check_details(c));
+		json_key_str(w, "reason", c->finding);
 	json_end_object(w);
 }
 
@@ -399,6 +405,10 @@ static void write_copy(struct json_writer *w, const struct owner_pin *row,
 {
 	const struct copy *c = &extra->view->copies[i];
 	const struct peer_row *peer = find_peer(extra, c->peer_no);
+	/* The API names a quota in `unfinished`. */
+	const enum copy_failure failure =
+		c->failure == FAILURE_QUOTA ? FAILURE_INVALID : c->failure;
+	const struct copy_text error = copy_error_shown(c, extra);
 
 	json_begin_object(w);
 	write_copy_peer(w, c, peer, extra);
@@ -408,13 +418,12 @@ static void write_copy(struct json_writer *w, const struct owner_pin *row,
 		json_key_cstr(w, "reason", copy_reason_name((enum copy_reason)c->reason));
 	json_key_u64(w, "attempts", c->attempts);
 	if (c->failure != FAILURE_NONE)
-		json_key_cstr(w, "failure", copy_failure_name((enum copy_failure)c->failure));
-	json_key_str_if(w, "error", copy_error_shown(c, extra));
-	if (!copy_size_is_estimate(c))
-		json_key_time_if(w, "next_retry", c->next_at);
+		json_key_cstr(w, "failure", copy_failure_name(failure));
+	json_key_str_if(w, "error", slice_str(error.text));
+	json_key_time_if(w, "next_retry", c->next_at);
 	if (c->size)
 		json_key_u64(w, "size", c->size);
-	if (c->size && copy_size_is_estimate(c))
+	if (c->size && c->is_estimate)
 		json_key_bool(w, "size_estimated", true);
 	json_key_time_if(w, "assigned", c->assigned_at);
 	json_key_time_if(w, "observed", c->observed_at);

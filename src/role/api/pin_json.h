@@ -80,7 +80,7 @@ struct pin_extra {
 };
 
 /* Why a copy failed, in as much detail as the caller may see. */
-struct slice copy_error_shown(const struct copy *c, const struct pin_extra *extra);
+struct copy_text copy_error_shown(const struct copy *c, const struct pin_extra *extra);
 
 /* A PinStatus. */
 void psa_write_status(struct json_writer *w, const struct owner_pin *row,

@@ -416,7 +416,7 @@ static void judge_unfinished(struct check_step *step, const struct cid_pins *pin
 			return;
 		if (!use.serves_unfinished || !c->desired || c->attempts == 0)
 			continue;
-		if (!best || copy_partial(c).bytes > copy_partial(best).bytes)
+		if (!best || c->partial.bytes > best->partial.bytes)
 			best = c;
 	}
 	if (!best || best->peer_no != step->cursor->peer_no)

@@ -11,7 +11,8 @@ static bool waits_for_blocks(const struct copy *c, const struct cid_view *view, 
 	/* Its worker reports nothing between deleting a corrupt block and fetching it again. */
 	if (copy_is_damaged(c) && c->failure == FAILURE_OTHER)
 		return true;
-	if (c->failure == FAILURE_INVALID) /* a worker does not fetch for an entry of lost+found */
+	/* A worker does not fetch for an entry of lost+found, and no quota applies to one. */
+	if (c->failure == FAILURE_INVALID || c->failure == FAILURE_QUOTA)
 		return relay_demand_of(view, mem).has_entry;
 	/* A retry keeps the failure of the previous attempt. */
 	if (copy_status(c).progress == PROGRESS_FETCHING)

@@ -259,7 +259,7 @@ size_t inventory_owes(const struct inventory *inventory)
 }
 
 /* What is told is ahead of all that is stored, the marks of rows that were removed included. */
-struct copy node_found_report(const struct node *node, const char *note, uint64_t stored)
+struct copy node_found_report(const struct node *node, enum copy_found found, uint64_t stored)
 {
 	const int64_t now = node_wall_us(node);
 	const uint64_t stamp = stored < (uint64_t)now ? (uint64_t)now : stored + 1;
@@ -267,7 +267,7 @@ struct copy node_found_report(const struct node *node, const char *note, uint64_
 	return (struct copy){ .stamp = stamp,
 			      .state = COPY_PINNED,
 			      .state_gen = stamp,
-			      .error = slice_str(note),
+			      .found = (uint8_t)found,
 			      .observed_at = now };
 }
 
@@ -277,7 +277,7 @@ static bool report_surplus(struct node *node, const struct cid *cid, uint64_t st
 {
 	struct inventory *inv = node->inventory;
 	const struct copy found = node_found_report(
-		node, inv->phase == ASKING_DIRECT ? FOUND_DIRECT : "", stored_version);
+		node, inv->phase == ASKING_DIRECT ? FOUND_DIRECT : FOUND_RECURSIVE, stored_version);
 
 	inv->surplus++;
 	inv->has_unknown = true;
@@ -614,7 +614,7 @@ static bool report_stray_gone(struct node *node, const struct peer_pin *row, str
 		return false;
 	if (!found || !copy_is_kept_unordered(&msg.copy))
 		return true;
-	gone = node_found_report(node, "", copy_version(&msg.copy));
+	gone = node_found_report(node, FOUND_NONE, copy_version(&msg.copy));
 	gone.state = COPY_UNPINNED;
 	return node_report_copy(node, row->cid, &gone, err);
 }

@@ -39,31 +39,30 @@ static bool found_our_pin(const struct move *m)
 
 /* ---- texts ---- */
 
-static void set_error(struct task *t, struct slice text)
+static void set_text(struct slice *field, struct slice text)
 {
-	const struct slice old = t->copy.error;
+	const struct slice old = *field;
 
 	if (text.len > TASK_ERROR_MAX)
 		text.len = TASK_ERROR_MAX;
-	t->copy.error = text.len > 0 ? heap_text(text) : (struct slice){ 0 };
+	*field = text.len > 0 ? heap_text(text) : (struct slice){ 0 };
 	heap_text_free(old);
 }
 
-/* Keeps the record of the copy's damage.  `text` may be empty. */
-static void set_cause(struct task *t, const char *text)
+static void set_error(struct task *t, const char *text)
 {
-	struct slice rest = t->copy.error;
-	char head[TASK_ERROR_MAX + 1], error[TASK_ERROR_MAX + 1];
-	struct slice damage;
+	char error[TASK_ERROR_MAX + 1];
 
-	if (!copy_is_damaged(&t->copy)) {
-		set_error(t, slice_str(text));
-		return;
-	}
-	damage = slice_cut(&rest, ';');
-	(void)snprintf(head, sizeof(head), "%.*s%s", SLICE_FMT(damage), *text ? "; " : "");
-	task_join_error(error, head, text);
-	set_error(t, slice_str(error));
+	task_join_error(error, "", text);
+	set_text(&t->copy.error, slice_str(error));
+}
+
+/* The result of a check replaces the previous one, and the last error. */
+static void set_check(struct task *t, enum copy_check check, const char *finding)
+{
+	t->copy.check = (uint8_t)check;
+	set_text(&t->copy.finding, slice_str(finding));
+	set_error(t, "");
 }
 
 const char *task_block_damage(const struct kubo_done *check, struct arena *mem)
@@ -77,8 +76,7 @@ const char *task_block_damage(const struct kubo_done *check, struct arena *mem)
 
 static void mark_damaged(struct task *t, struct move *m, const char *damage)
 {
-	set_error(t, slice_str(arena_printf(m->view->mem, "%s%s", copy_check_prefix(CHECK_DAMAGED),
-					    damage)));
+	set_check(t, CHECK_DAMAGED, damage);
 	t->pin.missing = false;
 	m->action.notes |= NOTE_DAMAGED;
 	m->action.damage = damage;
@@ -145,10 +143,13 @@ static void report(struct task *t, struct move *m, enum copy_state state)
 
 	assert(!m->action.reports);
 	/* Above all that is known, and dated by the clock: above what was forgotten too. */
-	copy_restamp(c, copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now);
+	c->stamp = copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now;
 	if (state != COPY_PINNED)
-		copy_set_holding(c, has_root ? HOLDS_ROOT : HOLDS_NOTHING);
-	copy_set_partial(c, is_unfinished ? partial_facts(t, m->view) : (struct copy_partial){ 0 });
+		c->held = has_root ? HOLDS_ROOT : HOLDS_NOTHING;
+	c->partial = is_unfinished ? partial_facts(t, m->view) : (struct copy_partial){ 0 };
+	if (c->partial.state == PARTIAL_UNKNOWN)
+		c->partial = (struct copy_partial){ 0 };
+	c->found = FOUND_NONE;
 	c->state = (uint8_t)state;
 	c->state_gen = c->gen;
 	c->observed_at = now;
@@ -239,7 +240,7 @@ static void clear_failure(struct task *t)
 	t->copy.attempts = 0;
 	t->copy.failure = FAILURE_NONE;
 	t->copy.next_at = t->copy.failing_since = 0;
-	set_cause(t, "");
+	set_error(t, "");
 }
 
 static void fail(struct task *t, struct move *m, enum copy_failure failure, const char *text)
@@ -262,13 +263,13 @@ static void fail(struct task *t, struct move *m, enum copy_failure failure, cons
 		c->failing_since = v->wall_us;
 	c->next_at = v->wall_us +
 		     retry_delay_us(&v->policy->retry, failure, c->attempts, rand_u64(v->rand));
-	if (failure != FAILURE_NO_SPACE && failure != FAILURE_INVALID)
+	if (failure != FAILURE_NO_SPACE && failure != FAILURE_QUOTA)
 		t->partial.facts.limit = FETCH_LIMIT_NONE;
 	/* A tenant can pin and remove a CID that Kubo refuses to look up.  Such a copy takes no space. */
 	if (!c->desired && (t->step != TASK_PROBING || copy_was_held(c)))
 		m->action.notes |= NOTE_UNPIN_FAILED;
 	m->action.reason = text;
-	set_cause(t, text);
+	set_error(t, text);
 	report(t, m, COPY_ERROR); /* first: the wait is that of what is reported */
 	judge_untried(t);
 	queue(t, m);
@@ -327,8 +328,6 @@ static void fail_call(struct task *t, struct move *m)
 		fail(t, m, failure_of(m->done->outcome), m->done->text);
 }
 
-/* Servers of earlier releases know only the kind of failure.  They move the copy for lack of space, and leave
- * invalid content where it is. */
 static void fail_for_limit(struct task *t, struct move *m)
 {
 	const enum fetch_limit limit = t->fetch.limit;
@@ -339,7 +338,7 @@ static void fail_for_limit(struct task *t, struct move *m)
 	if (t->partial.facts.limit != limit)
 		m->action.notes |= NOTE_OVERRUN;
 	t->partial.facts.limit = (uint8_t)limit;
-	fail(t, m, limit == FETCH_LIMIT_QUOTA ? FAILURE_INVALID : FAILURE_NO_SPACE,
+	fail(t, m, limit == FETCH_LIMIT_QUOTA ? FAILURE_QUOTA : FAILURE_NO_SPACE,
 	     partial_limit_text(t, m->view->mem));
 }
 
@@ -352,11 +351,13 @@ static enum copy_holding probed_holding(const struct task *t)
 }
 
 /* `add --wait` orders a check of an uploaded copy that shows none. */
-static const char *check_text(const struct task *t)
+static enum copy_check settled_check(const struct task *t)
 {
+	if (!t->copy.desired)
+		return CHECK_NONE;
 	if (t->pin.repaired)
-		return copy_check_prefix(CHECK_REPAIRED);
-	return t->attempt.uploaded && t->attempt.is_intact ? copy_check_prefix(CHECK_INTACT) : "";
+		return CHECK_REPAIRED;
+	return t->attempt.uploaded && t->attempt.is_intact ? CHECK_INTACT : CHECK_NONE;
 }
 
 enum size_state {
@@ -373,12 +374,13 @@ static void settle(struct task *t, struct move *m, enum size_state size)
 	c->attempts = 0;
 	c->failure = FAILURE_NONE;
 	c->failing_since = 0;
-	c->next_at = size == SIZE_ESTIMATE ? m->view->wall_us : 0;
-	set_error(t, slice_str(c->desired ? check_text(t) : ""));
+	c->next_at = 0;
+	c->is_estimate = size == SIZE_ESTIMATE;
+	set_check(t, settled_check(t), "");
 	if (c->desired)
 		t->partial.left_bytes = 0;
-	copy_set_holding(c, c->mode == PIN_DIRECT && t->pin.is_there ? probed_holding(t)
-								     : holding_of_mode(c->mode));
+	c->held = c->mode == PIN_DIRECT && t->pin.is_there ? probed_holding(t)
+							   : holding_of_mode(c->mode);
 	report(t, m, c->desired ? COPY_PINNED : COPY_UNPINNED);
 	m->action.notes |= NOTE_SETTLED | (size != SIZE_EXACT ? NOTE_MEASURE : 0);
 	/* Kubo keeps a block that it already has, whatever its bytes are. */
@@ -450,7 +452,7 @@ static void report_resumed(struct task *t, struct move *m)
 	t->copy.failure = FAILURE_OTHER;
 	t->copy.next_at = 0;
 	t->partial.facts.limit = FETCH_LIMIT_NONE;
-	set_cause(t, "");
+	set_error(t, "");
 	report(t, m, COPY_ERROR);
 }
 
@@ -536,7 +538,7 @@ static void after_repair(struct task *t, struct move *m)
 	if (is_damaged) {
 		m->action.notes |= NOTE_REPAIRED;
 		t->pin.repaired = true;
-		set_error(t, (struct slice){ 0 });
+		set_check(t, CHECK_NONE, "");
 	}
 	begin(t, m);
 }
@@ -576,7 +578,7 @@ static void take_root_of_order(struct task *t)
 
 	/* A settled copy gets a task only because its pin is in doubt. */
 	t->pin.holds_root = use.counts && !copy_settled(&t->copy);
-	if (!t->copy.desired || copy_stated_holding(&t->copy) != HOLDS_ROOT)
+	if (!t->copy.desired || t->copy.held != HOLDS_ROOT)
 		return;
 	if (use.size > 0)
 		t->pin.root_size = use.size;
@@ -782,7 +784,7 @@ static void after_full_disk(struct task *t, struct move *m)
 	}
 	m->action.notes |= NOTE_CALL_FAILED;
 	t->fetch.has_filled_disk = true;
-	set_error(t, slice_str(m->done->text));
+	set_error(t, m->done->text);
 	count(t, m);
 }
 
@@ -909,17 +911,13 @@ static void keep_pin(struct task *t, struct move *m)
 {
 	const bool has_only_root =
 		t->pin.probed == KUBO_DIRECT && t->copy.mode != PIN_DIRECT && !is_raw(t);
-	const bool size_is_of_other_mode = copy_stated_holding(&t->copy) == HOLDS_ROOT
-						   ? probed_holding(t) == HOLDS_DAG
-						   : has_only_root;
+	const bool size_is_of_other_mode =
+		t->copy.held == HOLDS_ROOT ? probed_holding(t) == HOLDS_DAG : has_only_root;
 
-	if (has_only_root && !copy_is_damaged(&t->copy))
-		set_error(t, SLICE_LIT(ONLY_ROOT_TEXT));
-	else if (slice_starts_with(t->copy.error, ONLY_ROOT_TEXT))
-		set_error(t, (struct slice){ 0 });
+	t->copy.next_at = 0;
 	if (size_is_of_other_mode)
 		t->copy.size = 0;
-	copy_set_holding(&t->copy, probed_holding(t));
+	t->copy.held = probed_holding(t);
 	report(t, m, COPY_PINNED);
 	enter(t, m, TASK_ENDED, TASK_END);
 }
@@ -1374,7 +1372,7 @@ static void on_same_order(struct task *t, struct move *m, const struct bus_msg *
 
 	/* A report from a clock that was ahead would otherwise hide all later ones. */
 	if (msg->copy.stamp > t->copy.stamp)
-		copy_restamp(&t->copy, msg->copy.stamp);
+		t->copy.stamp = msg->copy.stamp;
 	if (msg->asked_at <= t->order.asked_at)
 		return;
 	take_requests(t, msg);
@@ -1389,13 +1387,11 @@ static void on_same_order(struct task *t, struct move *m, const struct bus_msg *
 }
 
 /* The store may have missed reports of ours, so the newer observed half stays.  The back-off belongs to the order that
- * failed: a new one (a retry that was asked for, a removal) does not wait for it. */
+ * failed: a new one (a retry that was asked for, a removal) does not wait for it.  Of the checks, only damage lasts. */
 static void take_copy(struct task *t, const struct bus_msg *msg)
 {
-	const struct slice error = t->copy.error;
+	const struct copy own = t->copy;
 	const bool is_newer = msg->copy.stamp >= t->copy.stamp;
-	const bool is_other_check =
-		copy_check(&msg->copy) != CHECK_NONE && !copy_is_damaged(&msg->copy);
 
 	if (is_newer)
 		t->copy = msg->copy;
@@ -1403,13 +1399,20 @@ static void take_copy(struct task *t, const struct bus_msg *msg)
 		copy_merge(&t->copy, &msg->copy);
 	t->copy.peer_no = msg->peer_no;
 	t->copy.size = copy_measured_size(&t->copy);
+	t->copy.is_estimate = false;
 	if (t->copy.state_gen != t->copy.gen)
 		t->copy.next_at = 0;
-	t->copy.error = error;
-	if (is_newer)
-		set_error(t, is_other_check ? (struct slice){ 0 } : msg->copy.error);
+	t->copy.error = own.error;
+	t->copy.finding = own.finding;
+	if (is_newer) {
+		const bool is_damaged = copy_is_damaged(&msg->copy);
+
+		t->copy.check = is_damaged ? CHECK_DAMAGED : CHECK_NONE;
+		set_text(&t->copy.finding, is_damaged ? msg->copy.finding : (struct slice){ 0 });
+		set_text(&t->copy.error, msg->copy.error);
+	}
 	if (t->partial.facts.state == PARTIAL_UNKNOWN)
-		t->partial.facts = copy_partial(&t->copy);
+		t->partial.facts = t->copy.partial;
 }
 
 static void on_new_order(struct task *t, struct move *m, const struct bus_msg *msg)

@@ -14,7 +14,7 @@ struct measurement {
 	struct cid cid;
 	struct copy copy; /* as it was reported */
 	uint64_t op;
-	uint8_t error[TASK_ERROR_MAX]; /* the result of a check */
+	uint8_t text[COPY_TEXT_MAX]; /* the finding of its check, or else its error */
 };
 
 static struct measurement *find(const struct node *node, struct slice cid)
@@ -23,12 +23,18 @@ static struct measurement *find(const struct node *node, struct slice cid)
 		       salted_cid(node->scrub.queue.salt, cid, &(struct salted_cid){ 0 }));
 }
 
-static void set_error(struct measurement *entry, struct slice text)
+static void take_check(struct measurement *entry, const struct copy *reported)
 {
-	entry->copy.error =
-		SLICE_OF(entry->error, text.len < TASK_ERROR_MAX ? text.len : TASK_ERROR_MAX);
-	if (text.len > 0)
-		memcpy(entry->error, text.ptr, entry->copy.error.len);
+	const bool is_checked = reported->check != CHECK_NONE;
+	const struct slice text = is_checked ? reported->finding : reported->error;
+	const struct slice kept =
+		SLICE_OF(entry->text, text.len < COPY_TEXT_MAX ? text.len : COPY_TEXT_MAX);
+
+	if (kept.len > 0)
+		memcpy(entry->text, text.ptr, kept.len);
+	entry->copy.check = reported->check;
+	entry->copy.finding = is_checked ? kept : (struct slice){ 0 };
+	entry->copy.error = is_checked ? (struct slice){ 0 } : kept;
 }
 
 static void remove_entry(struct node *node, struct measurement *entry)
@@ -74,7 +80,7 @@ void measure_add(struct node *node, const struct cid *cid, const struct copy *pi
 				      &(struct salted_cid){ 0 }),
 			   sizeof(*entry));
 	*entry = (struct measurement){ .cid = *cid, .copy = *pinned };
-	set_error(entry, pinned->error);
+	take_check(entry, pinned);
 	LIST_INSERT_HEAD(&node->measure_waiting, entry, link);
 }
 
@@ -84,9 +90,10 @@ void measure_follow(struct node *node, struct slice cid, const struct copy *repo
 
 	if (!entry || entry->copy.gen != reported->gen)
 		return;
-	copy_restamp(&entry->copy, reported->stamp);
+	entry->copy.stamp = reported->stamp;
 	entry->copy.observed_at = reported->observed_at;
-	set_error(entry, reported->error);
+	entry->copy.found = reported->found;
+	take_check(entry, reported);
 }
 
 void measure_survivor(struct node *node, const struct cid *cid, const struct copy *reported)
@@ -169,15 +176,15 @@ static bool report(struct node *node, struct measurement *entry, uint64_t size, 
 {
 	struct copy *copy = &entry->copy;
 
-	if (copy->size == size && !copy_size_is_estimate(copy))
+	if (copy->size == size && !copy->is_estimate)
 		return true;
 	copy->size = size;
-	copy->next_at = 0;
+	copy->is_estimate = false;
 	if (copy_was_found(copy)) { /* it still answers no order */
-		copy_restamp(copy, node_found_report(node, "", copy_version(copy)).stamp);
+		copy->stamp = node_found_report(node, FOUND_NONE, copy_version(copy)).stamp;
 		copy->state_gen = copy->stamp;
 	} else { /* no new evidence that the pin exists, so any later report must win over it */
-		copy_restamp(copy, copy_version(copy) + 1);
+		copy->stamp = copy_version(copy) + 1;
 	}
 	node->measure_progressed = true;
 	return node_report_copy(node, cid_slice(&entry->cid), copy, err);

@@ -234,8 +234,8 @@ bool uploaded_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHE
 void uploaded_free(struct uploaded_list *list);
 
 /* The report of a pin under our name that no order accounts for, above the `stored` version of its
- * copy.  `note` is empty, or a text of model/lost_found.h. */
-struct copy node_found_report(const struct node *node, const char *note, uint64_t stored);
+ * copy. */
+struct copy node_found_report(const struct node *node, enum copy_found found, uint64_t stored);
 
 struct worker {
 	struct worker_options options;

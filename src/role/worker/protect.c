@@ -52,7 +52,7 @@ static void add(struct node *node, const struct cid *cid, const struct copy *cop
 		const struct task *t)
 {
 	const struct task_view view = node_view(node);
-	const struct copy_partial facts = t ? partial_facts(t, &view) : copy_partial(copy);
+	const struct copy_partial facts = t ? partial_facts(t, &view) : copy->partial;
 	struct protection *p = &node->protection;
 	struct unfinished entry = { .cid = *cid,
 				    .bytes = facts.bytes,

@@ -127,11 +127,11 @@ static bool report(struct node *node, const struct bus_msg *msg, enum copy_check
 	struct copy copy = msg->copy, *c = &copy;
 	char text[TASK_ERROR_MAX + 1];
 
-	if (check != CHECK_DAMAGED && slice_starts_with(c->error, ONLY_ROOT_TEXT))
-		return true; /* earlier releases rely on that text */
-	task_join_error(text, copy_check_prefix(check), why);
-	c->error = slice_str(text);
-	copy_restamp(c, copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now);
+	task_join_error(text, "", why);
+	c->check = (uint8_t)check;
+	c->finding = slice_str(text);
+	c->error = (struct slice){ 0 };
+	c->stamp = copy_version(c) + 1 > (uint64_t)now ? copy_version(c) + 1 : (uint64_t)now;
 	c->observed_at = now;
 	measure_follow(node, msg->cid, c);
 	return node_report_copy(node, msg->cid, c, err);

@@ -42,6 +42,7 @@ void journal_remove(struct journal *j, struct task *task)
 	task_order_free(&task->order);
 	xfree(task->pin.hidden);
 	heap_text_free(task->copy.error);
+	heap_text_free(task->copy.finding);
 	map_remove(&j->tasks, task);
 }
 
@@ -64,7 +65,7 @@ bool copy_awaits_repin(const struct copy *c)
 		return false;
 	if (c->attempts == 0)
 		return true;
-	if (copy_is_damaged(c) || copy_partial(c).limit != FETCH_LIMIT_NONE)
+	if (copy_is_damaged(c) || c->partial.limit != FETCH_LIMIT_NONE)
 		return false;
 	if (c->failure == FAILURE_UNREACHABLE || c->failure == FAILURE_REFUSED)
 		return c->attempts < COPY_FAILED_ATTEMPTS;

@@ -13,7 +13,7 @@
 #include "model/copy_status.h"
 #include "role/worker/turn.h"
 
-#define TASK_ERROR_MAX 200
+#define TASK_ERROR_MAX COPY_TEXT_MAX
 
 /* moves.c has the moves between them. */
 enum task_step {

@@ -66,7 +66,7 @@ static void only_a_try_that_reaches_the_blocks_ends_the_wait_for_a_held_copy(voi
 					 .size = 1,
 					 .attempts = 2,
 					 .failure = FAILURE_NO_SPACE,
-					 .error = SLICE_LIT("damaged: block b is missing") };
+					 .check = CHECK_DAMAGED };
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++)
 		if (copy_awaits_repin(&cases[i].copy) != cases[i].awaits)

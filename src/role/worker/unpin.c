@@ -22,8 +22,9 @@ void unpin_restore_failure(struct node *node, struct task *t)
 	if (t->unpin_fails || !copy_was_held(&t->copy))
 		return;
 	if (copy_backs_off(&t->copy) && t->copy.attempts >= JOB_FAILURES_MIN)
-		unpin_report_failure(
-			node, t, arena_printf(node->worker->mem, "%.*s", SLICE_FMT(t->copy.error)));
+		unpin_report_failure(node, t,
+				     arena_printf(node->worker->mem, "%s",
+						  copy_trouble(&t->copy).text));
 }
 
 void unpin_retry_stuck(struct node *node)

@@ -31,7 +31,7 @@ static void other_tables_have_another_version(void **state UNUSED)
 		}
 	}
 	assert_int_equal(tables_newest, 9);
-	assert_int_equal(cql_token(buf_slice(&all)), 0x4138a47632bf2d23);
+	assert_int_equal(cql_token(buf_slice(&all)), 0xbe2e6ecbcce84cf8);
 }
 
 int main(void)

@@ -60,5 +60,5 @@ static inline struct copy_partial partial_of(struct roles *r, unsigned n)
 {
 	const struct copy copy = roles_copy(r, n, PEER);
 
-	return copy_partial(&copy);
+	return copy.partial;
 }

@@ -39,7 +39,7 @@ static void report(struct fixture *fx, struct slice cid, uint32_t peer_no, enum 
 	copy.stamp = next;
 	copy.state_gen = copy.gen;
 	copy.state = check == CHECK_DAMAGED ? COPY_ERROR : COPY_PINNED;
-	copy.error = slice_str(copy_check_prefix(check));
+	copy.check = (uint8_t)check;
 	change(fx, cid, &(struct cid_change){ .observed = &copy, .n_observed = 1 });
 }
 
@@ -169,7 +169,7 @@ static bool decide_rival(void *ctx, const struct cid_view *view, int64_t now_us,
 	if (r->repairs) {
 		copy->stamp = view->next;
 		copy->state = COPY_PINNED;
-		copy->error = slice_str(copy_check_prefix(CHECK_REPAIRED));
+		copy->check = CHECK_REPAIRED;
 		*out = (struct cid_change){ .observed = copy, .n_observed = 1 };
 	} else {
 		copy->gen = view->next;

@@ -196,10 +196,10 @@ static void write_peer_status(const struct call *c, struct json_writer *w, const
 	json_key_time(w, "timestamp",
 		      copy && copy->observed_at ? copy->observed_at
 						: clock_wall_us(c->api->options.clock));
-	json_key_str(w, "error",
-		     status == CLUSTER_ERROR ? SLICE_LIT("the node is unreachable")
-		     : status == PIN_ERROR   ? copy_error_shown(copy, &extra)
-					     : SLICE_LIT(""));
+	json_key_cstr(w, "error",
+		      status == CLUSTER_ERROR ? "the node is unreachable"
+		      : status == PIN_ERROR   ? copy_error_shown(copy, &extra).text
+					      : "");
 	json_key_u64(w, "attempt_count", copy ? copy->attempts : 0);
 	json_key_bool(w, "priority_pin", false);
 	json_end_object(w);

@@ -195,11 +195,11 @@ static bool fetch_error(struct call *c, const struct owner_pin *pin, const char 
 	*out = extra.shortage.missing > 0 ? "too few nodes can take the newest version" : "";
 	for (size_t i = 0; extra.view && i < extra.view->n_copies; i++) {
 		const struct copy *copy = &extra.view->copies[i];
-		const struct slice error = copy_error_shown(copy, &extra);
+		const struct copy_text error = copy_error_shown(copy, &extra);
 
-		if (copy->desired && error.len > 0)
-			*out = arena_printf(c->mem, "cannot fetch the newest version: %.*s",
-					    SLICE_FMT(error));
+		if (copy->desired && *error.text)
+			*out = arena_printf(c->mem, "cannot fetch the newest version: %s",
+					    error.text);
 	}
 	return true;
 }

@@ -48,7 +48,8 @@ static struct slice error_of(struct call *c, uint32_t peer_no, const struct peer
 		return SLICE_LIT("its error cannot be read from the store");
 	for (size_t i = 0; i < view.n_copies; i++)
 		if (view.copies[i].peer_no == peer_no)
-			return view.copies[i].error;
+			return slice_str(
+				arena_printf(mem, "%s", copy_trouble(&view.copies[i]).text));
 	return SLICE_LIT("");
 }
 
