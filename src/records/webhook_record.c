@@ -26,7 +26,7 @@ const struct field webhook_fields[] = {
 	      "pepper.",
 	      .flags = FIELD_PRIVATE | FIELD_ALWAYS, .max = UINT32_MAX, .is_set = is_sealed),
 	FIELD("secret", field_text, secret,
-	      "The current key in clear, instead, until `schema upgrade --finish`.",
+	      "The current key in clear, instead, until a server has encrypted it.",
 	      .flags = FIELD_PRIVATE),
 	FIELD("previous_until", field_int, previous_until,
 	      "The time until which the previous key signs.", .flags = FIELD_PRIVATE,
