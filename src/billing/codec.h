@@ -2,7 +2,7 @@
  * codec.h -- invoices, accounts and the seller as JSON.  Only this module knows their field names.
  * Pure.
  *
- * Encoding changes a document in place, so that the fields of another release survive.  A view is
+ * Encoding changes a document in place, so that unknown fields survive.  A view is
  * what the API and webhooks show; the caller releases it.  Decoders fail with ERR_CORRUPT.
  */
 #pragma once

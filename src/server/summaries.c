@@ -205,7 +205,7 @@ static bool read_histogram(const uint64_t *counts, size_t n, struct metric_histo
 	return true;
 }
 
-/* False if the server is of a release that sends no samples, or others than ours. */
+/* False if the server has no samples, or malformed ones. */
 static bool read_history(struct server *s, const PbSummary *from, struct arena *mem,
 			 struct slo_history *out)
 {
@@ -215,7 +215,8 @@ static bool read_history(struct server *s, const PbSummary *from, struct arena *
 		const PbSloSample *pb = from->slo_samples[i];
 		struct slo_sample *sample = &samples[i];
 
-		if (pb->age_us < 0 || pb->n_events_by_prefix != METRIC_PREFIXES)
+		if (pb->age_us < 0 || pb->n_events_by_prefix != METRIC_PREFIXES ||
+		    pb->n_requests != METRIC_SERVICES || pb->n_failures != METRIC_SERVICES)
 			return false;
 		*sample = (struct slo_sample){
 			.mono_us = -pb->age_us,
@@ -227,10 +228,8 @@ static bool read_history(struct server *s, const PbSummary *from, struct arena *
 			.recently_drifted = pb->recently_drifted,
 		};
 		memcpy(sample->events, pb->events_by_prefix, sizeof(sample->events));
-		if (pb->n_requests == METRIC_SERVICES && pb->n_failures == METRIC_SERVICES) {
-			memcpy(sample->requests, pb->requests, sizeof(sample->requests));
-			memcpy(sample->failures, pb->failures, sizeof(sample->failures));
-		}
+		memcpy(sample->requests, pb->requests, sizeof(sample->requests));
+		memcpy(sample->failures, pb->failures, sizeof(sample->failures));
 		if (!read_histogram(pb->pin_latency, pb->n_pin_latency, &sample->pin_latency) ||
 		    !read_histogram(pb->assign_latency, pb->n_assign_latency,
 				    &sample->assign_latency))

@@ -53,7 +53,6 @@ static void only_changes_and_renewals_are_written(void **state UNUSED)
 	assert_stored(&reporter, "reader", "");
 }
 
-/* Servers of 0.5.0 would warn of everything in `failures`. */
 static void long_work_travels_in_a_list_of_its_own(void **state UNUSED)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();

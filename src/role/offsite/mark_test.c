@@ -117,7 +117,6 @@ static void a_move_takes_the_mark_once_and_not_from_a_source_that_runs(void **st
 	assert_int_equal(look(&target, &mark, 2).action, MARK_YIELD);
 }
 
-/* The holder of the lease may be of a release that knows no mark. */
 static void a_rehearsal_never_takes_over_while_any_server_of_production_runs(void **state UNUSED)
 {
 	struct server production[] = { { .view = { .has_lease = true } },
