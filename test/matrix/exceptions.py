@@ -30,6 +30,6 @@ TABLE = (
 DELAYED_ITEMS = frozenset({"invoices_failing", "pins_unplaced"})
 
 # No probe can leave these kinds in a store: each lasts only while one order, repair or process is under way.
-TRANSIENT_KINDS = ("failing_jobs", "offsite_order", "recount", "reconciliation")
+TRANSIENT_KINDS = ("failing_jobs", "offsite_order", "recount", "reconciliation", "worker_refusal")
 # Only the move writes these kinds, and the probes of the links and of the off-site copy then depend on them.
 KINDS_OF_THE_MOVE = ("link_key", "offsite_folder")

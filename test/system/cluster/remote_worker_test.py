@@ -8,7 +8,7 @@ import time
 
 import servers
 from distributed import Proxy, Worker
-from grpc_client import Grpc
+from grpc_client import Grpc, greet_as_worker
 from servers import Pinfold, cid_of, peer_id, stays, until
 
 
@@ -183,10 +183,11 @@ class FakeNodes(servers.Story):
         p = self.server().start()
         g, other = Grpc(p.port, p.owner_key("ops", "worker")), p.owner_key("ops", "worker")
         self.addCleanup(g.close)
-        name = {"pinfold_worker": g.call("pinfold.v1.Workers/Hello")["store_id"] + ":1"}
+        name = greet_as_worker(g)
 
         def call(method, **request):
-            return g.call(f"pinfold.v1.Workers/{method}", request, **name)
+            claim = {"claim": {"peer_id": peer_id("a")}} if "peer" in request else {}
+            return g.call(f"pinfold.v1.Workers/{method}", request | claim, **name)
 
         def refusal(method, key=None, **request):
             return g.error(f"pinfold.v1.Workers/{method}", request, key, **name)
@@ -227,7 +228,8 @@ class FakeNodes(servers.Story):
 
         report = {
             "type": "pin.status",
-            "v": 1,
+            "v": 2,
+            "sender_id": peer_id("a"),
             "cid": cid,
             "peer": no,
             "gen": assigned["gen"],
@@ -242,7 +244,9 @@ class FakeNodes(servers.Story):
             "observed_at": now,
         }
         self.assertEqual(refusal("Publish", other, items=as_item(report))[0], "PERMISSION_DENIED")
-        self.assertEqual(refusal("Sync", other, peer=no, limit=9)[0], "PERMISSION_DENIED")
+        self.assertEqual(refusal("Sync", other, peer=no, limit=9, claim={"peer_id": peer_id("a")})[0], "PERMISSION_DENIED")
+        self.assertIn("has not named the peer id", refusal("Sync", peer=no, limit=9)[1])
+        self.assertIn("no sender_id", refusal("Publish", items=as_item(report | {"sender_id": ""}))[1])
         self.assertIn("state is", refusal("Publish", items=as_item(report | {"state": "fine"}))[1])
         self.assertIn("clock", refusal("Publish", items=as_item(report | {"stamp": 1 << 52}))[1])
         self.assertIn("does not accept", refusal("Publish", items=as_item(assigned))[1])

@@ -12,7 +12,7 @@ import time
 
 import servers
 from distributed import Member, Nats, Worker, paused, replication
-from grpc_client import Grpc
+from grpc_client import Grpc, greet_as_worker
 from payments import clock_at
 from servers import Pinfold, cid_of, peer_id, stays, until
 
@@ -173,7 +173,7 @@ class Workers(Machines):
     def mock_worker(self, server):
         """A function that publishes items and returns the name of the status, and the peer's number."""
         g = self.grpc(server, server.owner_key("ops", "worker"))
-        name = {"pinfold_worker": g.call("pinfold.v1.Workers/Hello")["store_id"] + ":1"}
+        name = greet_as_worker(g)
 
         def publish(*items):
             try:
@@ -186,7 +186,7 @@ class Workers(Machines):
     def test_a_full_report_queue_still_takes_the_state(self):
         [p] = self.members(1, bus_queue_max=16)
         publish, number = self.mock_worker(p)
-        report = {"type": "pin.status", "v": 1, "peer": number, "gen": 1, "stamp": 2}
+        report = {"type": "pin.status", "v": 2, "peer": number, "sender_id": peer_id("a"), "gen": 1, "stamp": 2}
         report |= {"state": "pinned", "size": 7, "attempt": 0, "failure": "none", "error": "", "next_at": 0}
         report |= {"failing_since": 0, "observed_at": int(time.time() * 1e6)}
         reports = (report | {"cid": cid_of(i)} for i in itertools.count())  # those of one copy would merge

@@ -16,6 +16,7 @@ import servers
 from attention import SCENARIOS, Installation, OnScylla, items, metric, operator_key, scenarios, text_of
 from distributed import DefaultPinfold, Member, Worker
 from faulty_nodes import ERROR, FailingProxy, SlowProxy
+from grpc_client import Grpc
 from lost_found import FOUND, plant
 from mail_server import PASSWORD, SENDER, USER, MailServer
 from payments import PAYER, SHOP, TOKEN, FakeChain, OwnProvider, Receiver, ask, await_payment, issue
@@ -439,6 +440,33 @@ class Servers(WithServers):
         self.p.cli("status", "--check", "--strict", code=1)
         self.assertIn("Only servers_missing", self.p.cli("status", "--dismiss", "nodes_down", code=1).stderr)
         self.as_printed()
+
+    def workers_refused(self):
+        p = self.serve(0, worker_embedded="false", peer_suspect_after="2s", peer_down_after="3s", peer_grace="1s")
+        self.nodes = [self.fake("--id", peer_id(name)) for name in "abc"]  # the silence of most nodes is an outage
+        keys = [p.owner_key("ops", "worker") for _ in self.nodes]
+        workers = [Worker(p.dir.parent / f"worker{n}", [p.url], keys[n], [self.nodes[n].url]).start() for n in range(3)]
+        for worker in workers:
+            self.addCleanup(worker.kill)
+        p.await_nodes(3)
+        self.pin("one", replicas=1)
+        n = self.nodes.index(self.holder("one"))
+        workers[n].stop()
+        unnumbered = Grpc(p.port, keys[n])
+        self.addCleanup(unnumbered.close)
+
+        def is_refused_and_nothing_moves():
+            status, text = unnumbered.error("pinfold.v1.Workers/Hello")
+            self.assertRegex(text, r"speaks protocol 0 and the server protocol \d+; upgrade the worker")
+            return status == "UNAVAILABLE" and [bool(node.pins()) for node in self.nodes] == [i == n for i in range(3)]
+
+        stays(is_refused_and_nothing_moves, "the worker waits, and its node is not given up", 9)
+        yield f"127.0.0.1 (key:{keys[n].split('_')[2]})"
+        until(lambda: "workers_refused" in json.dumps(items(p).get("nodes_down")), "no removal is advised")
+        self.assertIn("protocol", self.as_printed().stdout)
+        workers[n].start()
+        p.await_nodes(3)
+        self.set_clock_ahead(40)
 
     def test_the_warning_outlasts_a_restart_and_ends_with_any_other_server(self):
         self.two_servers().kill()

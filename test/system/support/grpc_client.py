@@ -1,8 +1,10 @@
 """A grpcio client that learns the services by reflection.  Messages are dicts."""
 
+import re
+
 from google.protobuf import descriptor_pool, json_format, message_factory
 from grpc_reflection.v1alpha.proto_reflection_descriptor_database import ProtoReflectionDescriptorDatabase
-from servers import PATIENCE
+from servers import PATIENCE, ROOT
 
 import grpc
 
@@ -52,6 +54,13 @@ class Grpc:
         except grpc.RpcError as e:
             return e.code().name, e.details()
         raise AssertionError(f"{args} succeeded")
+
+
+def greet_as_worker(client, started=1):
+    """Calls Hello with this release's protocol number.  Returns the metadata of a worker's further calls."""
+    number = re.search(r"#define PINFOLD_PROTOCOL (\d+)", (ROOT / "src/base/protocol_number.h").read_text())[1]
+    store_id = client.call("pinfold.v1.Workers/Hello", pinfold_worker=f"{number}::{started}")["store_id"]
+    return {"pinfold_worker": f"{number}:{store_id}:{started}"}
 
 
 def as_dict(message):
