@@ -41,7 +41,8 @@ if [t.replace(" ", "") for t in taken] != row:
 src = pathlib.Path(doc).resolve().parents[2] / "src"
 headers = "".join(p.read_text() for d in ("model", "store", "auth") for p in sorted((src / d).glob("*.h")))
 rows = re.findall(r"^\| `enum (\w+)` \|.*\| (.*) \|$", text, re.M)
-ENUMS = {"fact_kind", "end_cause", "pin_mode", "copy_reason", "copy_state", "copy_failure", "pin_status", "wake_cause",
+ENUMS = {"copy_check", "copy_found", "copy_form",
+         "fact_kind", "end_cause", "pin_mode", "copy_reason", "copy_state", "copy_failure", "pin_status", "wake_cause",
          "peer_wish", "op_state", "key_scope", "copy_holding", "partial_state", "fetch_limit"}
 if {name for name, _ in rows} != ENUMS:
     print(f"docs/development/formats.md: its enums are not those that the store keeps: {ENUMS ^ {name for name, _ in rows}}")

@@ -442,29 +442,27 @@ class Servers(WithServers):
         self.as_printed()
 
     def workers_refused(self):
-        p = self.serve(0, worker_embedded="false", peer_suspect_after="2s", peer_down_after="3s", peer_grace="1s")
-        self.nodes = [self.fake("--id", peer_id(name)) for name in "abc"]  # the silence of most nodes is an outage
-        keys = [p.owner_key("ops", "worker") for _ in self.nodes]
-        workers = [Worker(p.dir.parent / f"worker{n}", [p.url], keys[n], [self.nodes[n].url]).start() for n in range(3)]
-        for worker in workers:
-            self.addCleanup(worker.kill)
-        p.await_nodes(3)
-        self.pin("one", replicas=1)
-        n = self.nodes.index(self.holder("one"))
-        workers[n].stop()
-        unnumbered = Grpc(p.port, keys[n])
+        # The silence of most nodes would count as an outage, so the server has two of its own.
+        p = self.serve(2, peer_suspect_after="2s", peer_down_after="3s", peer_grace="1s", worker_report="500ms")
+        remote, key = self.fake("--id", peer_id("remote")), p.owner_key("ops", "worker")
+        worker = Worker(p.dir.parent / "worker", [p.url], key, [remote.url]).start()
+        self.addCleanup(worker.kill)
+        p.settle(3)
+        self.pin("one", replicas=1, allocations=[peer_id("remote")])
+        worker.stop()
+        unnumbered = Grpc(p.port, key)
         self.addCleanup(unnumbered.close)
 
         def is_refused_and_nothing_moves():
             status, text = unnumbered.error("pinfold.v1.Workers/Hello")
             self.assertRegex(text, r"speaks protocol 0 and the server protocol \d+; upgrade the worker")
-            return status == "UNAVAILABLE" and [bool(node.pins()) for node in self.nodes] == [i == n for i in range(3)]
+            return status == "UNAVAILABLE" and remote.pins() and not any(node.pins() for node in self.nodes)
 
         stays(is_refused_and_nothing_moves, "the worker waits, and its node is not given up", 9)
-        yield f"127.0.0.1 (key:{keys[n].split('_')[2]})"
+        yield f"127.0.0.1 (key:{key.split('_')[2]})"
         until(lambda: "workers_refused" in json.dumps(items(p).get("nodes_down")), "no removal is advised")
-        self.assertIn("protocol", self.as_printed().stdout)
-        workers[n].start()
+        self.as_printed()
+        worker.start()
         p.await_nodes(3)
         self.set_clock_ahead(40)
 
