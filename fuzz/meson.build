@@ -77,7 +77,7 @@ fuzz_targets = {
   'cql_tablet': cql,
   'copy_row': store,
   'cursor': store,
-  'ignore_rules': declare_dependency(sources: '../src/cli/ignore_rules.c', dependencies: [model, unistring]),
+  'ignore_rules': declare_dependency(sources: '../src/cli/ignore_rules.c', dependencies: model),
   'import_pin': interop,
   'list_reader': interop,
   'reference': kubo,

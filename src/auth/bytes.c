@@ -85,37 +85,17 @@ const char *base64url_text(struct slice bytes, struct arena *mem)
 	return text;
 }
 
-static int base64url_digit(uint8_t c)
-{
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (c >= '0' && c <= '9')
-		return c - '0' + 52;
-	return c == '-' ? 62 : c == '_' ? 63 : -1;
-}
-
+/* Nettle also accepts padding and white space, so the result must encode to the same text. */
 bool base64url_parse(struct slice text, struct arena *mem, struct slice *out)
 {
-	uint8_t *bytes = arena_alloc(mem, text.len / 4 * 3 + 3);
-	unsigned pending = 0, bits = 0;
-	size_t n = 0;
+	uint8_t *bytes = arena_alloc(mem, BASE64_DECODE_LENGTH(text.len) + 1);
+	struct base64_decode_ctx decoder;
+	size_t n;
 
-	for (size_t i = 0; i < text.len; i++) {
-		int digit = base64url_digit(text.ptr[i]);
-
-		if (digit < 0)
-			return false;
-		pending = pending << 6 | (unsigned)digit;
-		bits += 6;
-		if (bits >= 8) {
-			bits -= 8;
-			bytes[n++] = (uint8_t)(pending >> bits);
-			pending &= (1U << bits) - 1;
-		}
-	}
-	if (bits == 6 || pending != 0)
+	base64url_decode_init(&decoder);
+	if (!base64_decode_update(&decoder, &n, bytes, text.len, (const char *)text.ptr))
+		return false;
+	if (!slice_eq_str(text, base64url_text(SLICE_OF(bytes, n), mem)))
 		return false;
 	*out = SLICE_OF(bytes, n);
 	return true;
@@ -127,28 +107,6 @@ const char *hex_text(struct slice bytes, struct arena *mem)
 
 	base16_encode_update(text, bytes.len, bytes.ptr);
 	return text;
-}
-
-static int hex_digit(uint8_t c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c |= 0x20;
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-bool hex_parse(struct slice text, uint8_t *out, size_t n)
-{
-	if (text.len != 2 * n)
-		return false;
-	for (size_t i = 0; i < n; i++) {
-		int high = hex_digit(text.ptr[2 * i]), low = hex_digit(text.ptr[2 * i + 1]);
-
-		if (high < 0 || low < 0)
-			return false;
-		out[i] = (uint8_t)(high << 4 | low);
-	}
-	return true;
 }
 
 const char *hex_random(struct rand *rand, size_t n, struct arena *mem)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/arena.h"
+#include "base/hex.h"
 #include "base/rand.h"
 
 #define DIGEST_LEN 32
@@ -43,7 +44,5 @@ bool base64url_parse(struct slice text, struct arena *mem, struct slice *out) MU
 
 /* Lower case. */
 const char *hex_text(struct slice bytes, struct arena *mem);
-/* Either case; the text must have exactly 2 * `n` digits. */
-bool hex_parse(struct slice text, uint8_t *out, size_t n) MUST_CHECK;
 /* `n` random bytes as hex. */
 const char *hex_random(struct rand *rand, size_t n, struct arena *mem);

@@ -32,7 +32,8 @@ static void encodings_round_trip_and_any_change_breaks_a_seal(void **state UNUSE
 
 static void base64url_has_one_spelling(void **state UNUSED)
 {
-	static const char *const bad[] = { "A", "AB", "AA==", "+/8", "AA A", "AAB" };
+	static const char *const bad[] = { "A",   "AB",   "AA==", "+/8",  "AA A",
+					   "AAB", "AA\n", "=",    "AAAA=" };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct slice out;
 

@@ -1,6 +1,6 @@
 crypto = dependency('libcrypto', version: '>=3')
 
-auth_needs = [base, model, json, crypto, dependency('nettle'), dependency('hogweed'), dependency('libargon2'),
+auth_needs = [base, model, json, crypto, dependency('hogweed'), dependency('libargon2'),
   dependency('libsecp256k1', version: '>=0.2')]
 auth = declare_dependency(
   link_with: static_library('auth',

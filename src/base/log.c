@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+#include <unistr.h>
 
 #define DEPTH_MAX 12
 #define VALUE_MAX 120
@@ -75,17 +76,9 @@ static void put_str(struct line *l, const char *s)
 /* Of the character at `s` in UTF-8; 0: it is none.  Values are cut anywhere. */
 static size_t char_len(const char *s)
 {
-	const unsigned char *p = (const unsigned char *)s;
-	size_t n = p[0] < 0x80 ? 1 : p[0] < 0xc2 ? 0 : p[0] < 0xe0 ? 2 : p[0] < 0xf0 ? 3 : 4;
-	unsigned char low = p[0] == 0xe0 ? 0xa0 : p[0] == 0xf0 ? 0x90 : 0x80;
-	unsigned char high = p[0] == 0xed ? 0x9f : p[0] == 0xf4 ? 0x8f : 0xbf;
+	const int len = u8_strmblen((const uint8_t *)s);
 
-	if (p[0] > 0xf4 || (n > 1 && (p[1] < low || p[1] > high)))
-		return 0;
-	for (size_t i = 2; i < n; i++)
-		if ((p[i] & 0xc0) != 0x80)
-			return 0;
-	return n;
+	return len > 0 ? (size_t)len : 0;
 }
 
 /* Both formats escape alike: JSON's escapes are also what logfmt readers know. */

@@ -6,10 +6,9 @@ load = declare_dependency(
 
 commit_c = vcs_tag(command: [find_program('../../tools/commit')], input: 'commit.c.in', output: 'commit.c')
 
-unistring = meson.get_compiler('c').find_library('unistring', has_headers: 'uninorm.h')
 
 # All of the program but main(), for its tests.
-cli_needs = [server, load, dag, unistring, dependency('openssl'), dependency('libsystemd')]
+cli_needs = [server, load, dag, dependency('openssl'), dependency('libsystemd')]
 cli = declare_dependency(
   link_with: static_library('cli',
     commit_c,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "base/hex.h"
 #include "base/text_input.h"
 
 #define BOUNDARY_MAX 200
@@ -37,11 +38,8 @@ struct slice multipart_unescape(struct slice text, bool plus_is_space, struct ar
 			out[n++] = plus_is_space && text.ptr[i] == '+' ? ' ' : text.ptr[i];
 			continue;
 		}
-		if (i + 2 >= text.len || !isxdigit(text.ptr[i + 1]) || !isxdigit(text.ptr[i + 2]))
+		if (i + 2 >= text.len || !hex_parse(SLICE_OF(text.ptr + i + 1, 2), &out[n++], 1))
 			return text;
-		out[n++] = (uint8_t)strtoul((const char[]){ (char)text.ptr[i + 1],
-							    (char)text.ptr[i + 2], 0 },
-					    NULL, 16);
 		i += 2;
 	}
 	return SLICE_OF(out, n);

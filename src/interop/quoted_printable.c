@@ -1,15 +1,14 @@
 #include "interop/quoted_printable.h"
 
 #include <ctype.h>
-#include <stdlib.h>
+
+#include "base/hex.h"
 
 #define LINE_BYTES_MAX 4096
 
-static bool is_escape(const uint8_t *at, size_t len)
+static bool read_escape(const uint8_t *at, size_t len, uint8_t *out)
 {
-	if (len < 3 || at[0] != '=')
-		return false;
-	return isxdigit(at[1]) && isxdigit(at[2]);
+	return len >= 3 && at[0] == '=' && hex_parse(SLICE_OF(at + 1, 2), out, 1);
 }
 
 static void decode_line(struct slice line, struct buf *out)
@@ -25,15 +24,13 @@ static void decode_line(struct slice line, struct buf *out)
 		end = "";
 	}
 	for (size_t i = 0; i < line.len; i++) {
-		char digits[3] = "";
+		uint8_t byte;
 
-		if (!is_escape(line.ptr + i, line.len - i)) {
-			buf_add_byte(out, line.ptr[i]);
-			continue;
-		}
-		memcpy(digits, line.ptr + i + 1, 2);
-		buf_add_byte(out, (uint8_t)strtoul(digits, NULL, 16));
-		i += 2;
+		if (read_escape(line.ptr + i, line.len - i, &byte))
+			i += 2;
+		else
+			byte = line.ptr[i];
+		buf_add_byte(out, byte);
 	}
 	buf_add_str(out, end);
 }

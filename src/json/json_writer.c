@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistr.h>
 
 #include "base/display_control.h"
 
@@ -55,32 +56,9 @@ void json_end_array(struct json_writer *w)
 /* Length of the valid UTF-8 sequence at `p` (RFC 3629), 0 if there is none. */
 static size_t utf8_sequence(const uint8_t *p, size_t n)
 {
-	uint8_t low = 0x80, high = 0xbf;
-	size_t len;
+	const int len = u8_mblen(p, n);
 
-	if (p[0] >= 0xc2 && p[0] <= 0xdf)
-		len = 2;
-	else if (p[0] >= 0xe0 && p[0] <= 0xef)
-		len = 3;
-	else if (p[0] >= 0xf0 && p[0] <= 0xf4)
-		len = 4;
-	else
-		return 0;
-	if (p[0] == 0xe0) /* overlong below */
-		low = 0xa0;
-	if (p[0] == 0xed) /* surrogates above */
-		high = 0x9f;
-	if (p[0] == 0xf0)
-		low = 0x90;
-	if (p[0] == 0xf4) /* beyond U+10FFFF */
-		high = 0x8f;
-	if (n < len || p[1] < low || p[1] > high)
-		return 0;
-	for (size_t i = 2; i < len; i++) {
-		if ((p[i] & 0xc0) != 0x80)
-			return 0;
-	}
-	return len;
+	return len > 0 ? (size_t)len : 0;
 }
 
 static bool plain(uint8_t c)

@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <assert.h>
 
+#include "base/hex.h"
 #include "base/percent.h"
 #include "model/excerpt.h"
 #include "model/multibase.h"
@@ -209,14 +210,6 @@ static bool is_unreserved(uint8_t c) /* RFC 3986 */
 	return is_alnum(c) || (c && strchr("-._~", c));
 }
 
-static int hex_value(uint8_t c)
-{
-	static const char digits[] = "0123456789abcdef0123456789ABCDEF";
-	const char *at = c ? strchr(digits, c) : NULL;
-
-	return at ? (int)((at - digits) % 16) : -1;
-}
-
 static bool parse_http_path(struct slice text, struct value *out, struct err *err)
 {
 	out->len = 0;
@@ -224,9 +217,9 @@ static bool parse_http_path(struct slice text, struct value *out, struct err *er
 		int byte = is_unreserved(text.ptr[i]) ? text.ptr[i] : -1;
 
 		if (text.ptr[i] == '%' && text.len - i > 2) {
-			int high = hex_value(text.ptr[i + 1]), low = hex_value(text.ptr[i + 2]);
+			uint8_t escaped;
 
-			byte = high < 0 || low < 0 ? -1 : high * 16 + low;
+			byte = hex_parse(SLICE_OF(text.ptr + i + 1, 2), &escaped, 1) ? escaped : -1;
 			i += 2;
 		}
 		if (byte < 0 || out->len == VALUE_MAX)

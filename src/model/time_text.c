@@ -4,56 +4,13 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <strings.h>
+#include <time.h>
 
 #include "base/clock.h"
 #include "base/text_input.h"
 #include "model/excerpt.h"
 
-#define DAYS_TO_1970 719468 /* from 0000-03-01 */
-#define DAYS_PER_ERA 146097 /* 400 years */
-
-struct date {
-	int year, month, day;
-};
-
-static bool is_leap(int year)
-{
-	return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-}
-
-static int month_days(int year, int month)
-{
-	static const uint8_t days[] = { 31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31 };
-
-	return days[month - 1] + (month == 2 && is_leap(year));
-}
-
-/* Days since 1970-01-01.  Years are counted from March, so that the day that
- * comes and goes is the last one. */
-static int64_t days_of(struct date d)
-{
-	int year = d.month > 2 ? d.year : d.year - 1, era = year / 400, of_era = year % 400;
-	int month = d.month > 2 ? d.month - 3 : d.month + 9;
-	int day_of_year = (153 * month + 2) / 5 + d.day - 1;
-	int day_of_era = of_era * 365 + of_era / 4 - of_era / 100 + day_of_year;
-
-	return (int64_t)era * DAYS_PER_ERA + day_of_era - DAYS_TO_1970;
-}
-
-static struct date date_of(int64_t days)
-{
-	int64_t since = days + DAYS_TO_1970; /* at least 306: year 1 is after 0000-03-01 */
-	int era = (int)(since / DAYS_PER_ERA), day = (int)(since % DAYS_PER_ERA);
-	int year = (day - day / 1460 + day / 36524 - day / 146096) / 365;
-	int day_of_year = day - (365 * year + year / 4 - year / 100);
-	int month = (5 * day_of_year + 2) / 153;
-
-	return (struct date){
-		.year = era * 400 + year + (month >= 10),
-		.month = month < 10 ? month + 3 : month - 9,
-		.day = day_of_year - (153 * month + 2) / 5 + 1,
-	};
-}
+#define TM_YEAR_BASE 1900
 
 /* Takes `n` digits of a value in min..max. */
 static bool take_number(struct slice *text, int n, int min, int max, int *out)
@@ -90,18 +47,21 @@ static bool take_short(struct slice *text, bool strict, int min, int max, int *o
 	return take_number(text, two ? 2 : 1, min, max, out);
 }
 
-static bool take_date(struct slice *text, bool strict, int64_t *days)
+/* *us is the start of the day. */
+static bool take_date(struct slice *text, bool strict, int64_t *us)
 {
 	char separator[2] = "";
-	struct date d;
+	int year, month, day;
+	struct tm date;
 
-	if (!take_number(text, 4, 1, 9999, &d.year) ||
+	if (!take_number(text, 4, 1, 9999, &year) ||
 	    !take_one_of(text, strict ? "-" : "-/", separator) ||
-	    !take_short(text, strict, 1, 12, &d.month) || !take_one_of(text, separator, NULL) ||
-	    !take_short(text, strict, 1, month_days(d.year, d.month), &d.day))
+	    !take_short(text, strict, 1, 12, &month) || !take_one_of(text, separator, NULL) ||
+	    !take_short(text, strict, 1, 31, &day))
 		return false;
-	*days = days_of(d);
-	return true;
+	date = (struct tm){ .tm_year = year - TM_YEAR_BASE, .tm_mon = month - 1, .tm_mday = day };
+	*us = timegm(&date) * US_PER_S;
+	return date.tm_mday == day; /* timegm() moves February 30 into March */
 }
 
 static bool take_fraction(struct slice *text, bool strict, int64_t *us)
@@ -180,9 +140,9 @@ static bool read_offset(struct slice text, bool strict, int64_t *us)
 /* What is wrong with the text, or NULL. */
 static const char *read_time(struct slice rest, bool strict, int64_t *us)
 {
-	int64_t days, clock = 0, offset = 0;
+	int64_t date, clock = 0, offset = 0;
 
-	if (!take_date(&rest, strict, &days))
+	if (!take_date(&rest, strict, &date))
 		return "the date must be YYYY-MM-DD with a year from 0001 to 9999";
 	if (strict || rest.len > 0) {
 		if (!take_one_of(&rest, strict ? "Tt" : "Tt ", NULL))
@@ -193,7 +153,7 @@ static const char *read_time(struct slice rest, bool strict, int64_t *us)
 		if (!read_offset(rest, strict, &offset))
 			return "it must end in Z or an offset like +01:00";
 	}
-	*us = days * US_PER_DAY + clock - offset;
+	*us = date + clock - offset;
 	return NULL;
 }
 
@@ -236,22 +196,20 @@ static char *put(char *to, unsigned value, int n, char behind)
 /* By hand: listings print several times a row, and snprintf() costs as much as all the rest. */
 static void print(int64_t us, int digits, char out[TIME_TEXT_MAX])
 {
-	int64_t since_min, in_day;
-	unsigned second, fraction;
-	struct date d;
+	unsigned fraction;
+	time_t second;
+	struct tm t;
 
 	assert(us >= TIME_TEXT_MIN && us < TIME_TEXT_END);
-	since_min = us - TIME_TEXT_MIN; /* never negative, so division cuts towards the past */
-	in_day = since_min % US_PER_DAY;
-	d = date_of(since_min / US_PER_DAY + TIME_TEXT_MIN / US_PER_DAY);
-	second = (unsigned)(in_day / US_PER_S);
-	fraction = (unsigned)(in_day % US_PER_S);
-	out = put(out, (unsigned)d.year, 4, '-');
-	out = put(out, (unsigned)d.month, 2, '-');
-	out = put(out, (unsigned)d.day, 2, 'T');
-	out = put(out, second / 3600, 2, ':');
-	out = put(out, second / 60 % 60, 2, ':');
-	out = put(out, second % 60, 2, '.');
+	fraction = (unsigned)((us - TIME_TEXT_MIN) % US_PER_S); /* also right before 1970 */
+	second = (us - fraction) / US_PER_S;
+	gmtime_r(&second, &t);
+	out = put(out, (unsigned)(t.tm_year + TM_YEAR_BASE), 4, '-');
+	out = put(out, (unsigned)t.tm_mon + 1, 2, '-');
+	out = put(out, (unsigned)t.tm_mday, 2, 'T');
+	out = put(out, (unsigned)t.tm_hour, 2, ':');
+	out = put(out, (unsigned)t.tm_min, 2, ':');
+	out = put(out, (unsigned)t.tm_sec, 2, '.');
 	out = put(out, digits == 3 ? fraction / (unsigned)US_PER_MS : fraction, digits, 'Z');
 	*out = '\0';
 }

@@ -1,32 +1,22 @@
 #include "net/url.h"
 
-static int hex_digit(uint8_t c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	if (c >= 'a' && c <= 'f')
-		return c - 'a' + 10;
-	if (c >= 'A' && c <= 'F')
-		return c - 'A' + 10;
-	return -1;
-}
+#include <unistr.h>
+
+#include "base/hex.h"
 
 /* The byte at *i, decoded; moves *i behind it.  -1: a bad escape or a NUL. */
 static int next_byte(struct slice in, size_t *i)
 {
 	uint8_t c = in.ptr[*i];
-	int hi, lo;
 
 	if (c != '%') {
 		*i += 1;
 		return c ? c : -1;
 	}
-	if (in.len - *i < 3)
+	if (in.len - *i < 3 || !hex_parse(SLICE_OF(in.ptr + *i + 1, 2), &c, 1))
 		return -1;
-	hi = hex_digit(in.ptr[*i + 1]);
-	lo = hex_digit(in.ptr[*i + 2]);
 	*i += 3;
-	return hi < 0 || lo < 0 || (hi | lo) == 0 ? -1 : hi << 4 | lo;
+	return c ? c : -1;
 }
 
 static bool decode(struct arena *mem, struct slice in, bool plus, struct slice *out,
@@ -86,53 +76,29 @@ enum url_next url_query_next(struct arena *mem, struct slice *rest, struct slice
 	return URL_END;
 }
 
-/* Checks UTF-8 byte by byte: how many more must follow, and the range of the next. */
-struct utf8 {
-	unsigned more;
-	uint8_t lo, hi;
-};
-
-static bool utf8_step(struct utf8 *u, uint8_t c)
-{
-	if (u->more > 0) {
-		if (c < u->lo || c > u->hi)
-			return false;
-		u->more--;
-		u->lo = 0x80;
-		u->hi = 0xbf;
-		return true;
-	}
-	if (c < 0x80)
-		return c >= 0x20 && c != 0x7f;
-	if (c < 0xc2 || c > 0xf4)
-		return false;
-	u->more = c < 0xe0 ? 1 : c < 0xf0 ? 2 : 3;
-	/* E0, ED, F0, F4: what is overlong, a surrogate, or beyond U+10FFFF. */
-	u->lo = c == 0xe0 ? 0xa0 : c == 0xf0 ? 0x90 : 0x80;
-	u->hi = c == 0xed ? 0x9f : c == 0xf4 ? 0x8f : 0xbf;
-	return true;
-}
-
 bool url_text_ok(struct slice text)
 {
-	struct utf8 u = { 0 };
-
 	for (size_t i = 0; i < text.len; i++) {
-		if (!utf8_step(&u, text.ptr[i]))
+		if (text.ptr[i] < 0x20 || text.ptr[i] == 0x7f)
 			return false;
 	}
-	return u.more == 0;
+	return text.len == 0 || !u8_check(text.ptr, text.len);
 }
 
+/* It decodes one character at a time, so that it needs no memory. */
 bool url_path_ok(struct slice path)
 {
-	struct utf8 u = { 0 };
+	uint8_t character[4];
+	size_t n = 0;
 
 	for (size_t i = 0; i < path.len;) {
 		int c = next_byte(path, &i);
 
-		if (c < 0 || !utf8_step(&u, (uint8_t)c))
+		if (c < 0 || n == sizeof(character))
 			return false;
+		character[n++] = (uint8_t)c;
+		if (url_text_ok(SLICE_OF(character, n)))
+			n = 0;
 	}
-	return u.more == 0;
+	return n == 0;
 }

@@ -1,6 +1,7 @@
 #include "store/filter.h"
 
 #include "base/buf.h"
+#include "base/hex.h"
 #include "model/casefold.h"
 #include "store/damage_index.h"
 #include "store/derive.h"
@@ -161,23 +162,6 @@ struct slice cursor_encode(const uint8_t key[SIPHASH_KEY_LEN], struct slice owne
 	return SLICE_OF(hex, 2 * len);
 }
 
-static int hex_value(uint8_t c)
-{
-	return c >= '0' && c <= '9' ? c - '0' : c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-static bool from_hex(struct slice hex, uint8_t *out)
-{
-	for (size_t i = 0; i < hex.len / 2; i++) {
-		int high = hex_value(hex.ptr[2 * i]), low = hex_value(hex.ptr[2 * i + 1]);
-
-		if (high < 0 || low < 0)
-			return false;
-		out[i] = (uint8_t)(high << 4 | low);
-	}
-	return true;
-}
-
 bool cursor_decode(const uint8_t key[SIPHASH_KEY_LEN], struct slice owner,
 		   const struct pin_filter *filter, struct slice cursor, struct arena *mem,
 		   struct slice *place, struct err *err)
@@ -186,7 +170,7 @@ bool cursor_decode(const uint8_t key[SIPHASH_KEY_LEN], struct slice owner,
 	uint8_t *bytes = arena_alloc(mem, len + 1);
 	uint64_t hash = 0;
 
-	if (cursor.len % 2 || len < 2 + CURSOR_HASH || !from_hex(cursor, bytes) ||
+	if (len < 2 + CURSOR_HASH || !hex_parse_lower(cursor, bytes, len) ||
 	    bytes[0] != CURSOR_VERSION)
 		return err_set(err, ERR_INVALID,
 			       "invalid cursor; pass `next` of the previous page unchanged");

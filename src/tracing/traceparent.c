@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/hex.h"
+
 /* Offsets of the fields; a dash precedes each. */
 #define TRACE_ID_AT 3
 #define SPAN_ID_AT  36
@@ -10,23 +12,9 @@
 #define VERSION_INVALID 0xff
 #define FLAG_SAMPLED    0x01
 
-static int hex_digit(uint8_t c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 static bool read_hex(const uint8_t *text, uint8_t *out, size_t n)
 {
-	for (size_t i = 0; i < n; i++) {
-		int high = hex_digit(text[2 * i]), low = hex_digit(text[2 * i + 1]);
-
-		if (high < 0 || low < 0)
-			return false;
-		out[i] = (uint8_t)(high << 4 | low);
-	}
-	return true;
+	return hex_parse_lower(SLICE_OF(text, 2 * n), out, n);
 }
 
 static bool read_id(const uint8_t *text, uint8_t *out, size_t n)
