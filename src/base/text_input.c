@@ -2,116 +2,148 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <unistd.h>
+#include <unistr.h>
 
 #include "base/log.h"
 
-#define READ_SIZE      4096
-#define VALUE_FILE_MAX ((size_t)64 << 10)
-#define VALUE_MAX      4094
+#define READ_SIZE       4096
+#define VALUE_FILE_MAX  ((size_t)64 << 10)
+#define VALUE_MAX       4094
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
-static void put_byte(struct text_decoder *d, uint8_t byte, struct buf *out)
+/* `text` does not end within a byte order mark. */
+static void add_normalized(struct text_decoder *d, struct slice text, struct buf *out)
 {
-	if (byte != '\n' || !d->after_cr)
-		buf_add_byte(out, byte == '\r' ? '\n' : byte);
-	d->after_cr = byte == '\r';
-}
+	size_t at = 0;
 
-static void put_point(struct text_decoder *d, uint32_t point, struct buf *out)
-{
-	static const uint8_t leads[] = { 0x00, 0xc0, 0xe0, 0xf0 };
-	unsigned more = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
+	if (!d->has_begun && slice_starts_with(text, BYTE_ORDER_MARK))
+		at = strlen(BYTE_ORDER_MARK);
+	d->has_begun |= text.len > 0;
+	for (; at < text.len; at++) {
+		const uint8_t byte = text.ptr[at] == '\r' ? '\n' : text.ptr[at];
 
-	put_byte(d, (uint8_t)(leads[more] | point >> 6 * more), out);
-	while (more-- > 0)
-		put_byte(d, (uint8_t)(0x80 | (point >> 6 * more & 0x3f)), out);
-}
-
-static uint32_t unit_at(const struct text_decoder *d, size_t at)
-{
-	bool big = d->encoding == TEXT_UTF16_BE;
-
-	return (uint32_t)d->held[at + !big] << 8 | d->held[at + big];
-}
-
-static bool drain_utf16(struct text_decoder *d, struct buf *out, struct err *err)
-{
-	uint32_t point = unit_at(d, 0);
-	bool surrogate = (point & 0xf800) == 0xd800;
-
-	if (d->n_held < (surrogate ? 4U : 2U))
-		return true;
-	if (surrogate) {
-		uint32_t low = unit_at(d, 2);
-
-		if (point >= 0xdc00 || (low & 0xfc00) != 0xdc00)
-			return err_set(err, ERR_INVALID,
-				       "The text is not valid UTF-16. Save it as UTF-8.");
-		point = 0x10000 + ((point & 0x3ff) << 10 | (low & 0x3ff));
-	}
-	put_point(d, point, out);
-	d->n_held = 0;
-	return true;
-}
-
-/* Chooses the encoding once enough bytes are held, and drops a byte order mark. */
-static void detect(struct text_decoder *d, bool end)
-{
-	struct slice start = SLICE_OF(d->held, d->n_held);
-
-	if (!end && (d->n_held < 2 || slice_eq_str(start, "\xef\xbb")))
-		return;
-	if (slice_eq_str(start, "\xff\xfe") || slice_eq_str(start, "\xfe\xff")) {
-		d->encoding = d->held[0] == 0xff ? TEXT_UTF16_LE : TEXT_UTF16_BE;
-		d->n_held = 0;
-	} else if (d->n_held == 2 && (d->held[0] == 0) != (d->held[1] == 0)) {
-		d->encoding = d->held[0] ? TEXT_UTF16_LE : TEXT_UTF16_BE;
-	} else {
-		d->encoding = TEXT_UTF8;
-		if (slice_eq_str(start, "\xef\xbb\xbf"))
-			d->n_held = 0;
+		if (text.ptr[at] != '\n' || !d->after_cr) {
+			buf_add_byte(out, byte);
+			d->line_ends += byte == '\n';
+		}
+		d->after_cr = text.ptr[at] == '\r';
 	}
 }
 
-static bool drain(struct text_decoder *d, bool end, struct buf *out, struct err *err)
+void text_normalize(struct slice bytes, struct buf *out)
 {
-	if (d->encoding == TEXT_UNKNOWN)
-		detect(d, end);
-	if (d->encoding == TEXT_UNKNOWN)
-		return true;
-	if (d->encoding != TEXT_UTF8)
-		return drain_utf16(d, out, err);
-	for (size_t i = 0; i < d->n_held; i++)
-		put_byte(d, d->held[i], out);
-	d->n_held = 0;
+	add_normalized(&(struct text_decoder){ 0 }, bytes, out);
+}
+
+static bool open_converter(const char *encoding, iconv_t *out, struct err *err)
+{
+	/* An empty name means the locale's encoding, and a suffix such as //IGNORE drops bytes. */
+	if (*encoding && !strchr(encoding, '/')) {
+		iconv_t converter = iconv_open("UTF-8", encoding);
+
+		if ((intptr_t)converter != -1) {
+			*out = converter;
+			return true;
+		}
+	}
+	return err_set(err, ERR_INVALID,
+		       "The encoding \"%s\" is unknown. `iconv --list` prints the known names.",
+		       encoding);
+}
+
+bool text_encoding_check(const char *encoding, struct err *err)
+{
+	iconv_t converter;
+
+	if (!open_converter(encoding, &converter, err))
+		return false;
+	iconv_close(converter);
 	return true;
+}
+
+/* Appends the output of one iconv() call to d->utf8, and returns its errno or 0. */
+static int convert_some(struct text_decoder *d, char **in, size_t *in_left)
+{
+	char *out = (char *)buf_reserve(&d->utf8, READ_SIZE);
+	size_t room = READ_SIZE;
+	const size_t result = iconv(d->converter, in, in_left, &out, &room);
+
+	d->utf8.len += READ_SIZE - room;
+	return result == (size_t)-1 ? errno : 0;
+}
+
+/* Moves the whole characters of d->encoded to d->utf8.  False at an invalid one. */
+static bool convert(struct text_decoder *d, bool end)
+{
+	char *in = (char *)d->encoded.ptr;
+	size_t left = d->encoded.len;
+	int stop = E2BIG;
+
+	while (left > 0 && stop == E2BIG)
+		stop = convert_some(d, &in, &left);
+	buf_drop(&d->encoded, d->encoded.len - left);
+	if (stop == EILSEQ || (end && left > 0))
+		return false;
+	/* Some converters hold a letter back in case an accent follows. */
+	return !end || convert_some(d, NULL, NULL) == 0;
+}
+
+/* Moves the whole characters of d->utf8 to `out`.  False at a NUL or an invalid one. */
+static bool take_valid(struct text_decoder *d, bool end, struct buf *out)
+{
+	const int incomplete = -2; /* the result of u8_mbtoucr() */
+	const uint8_t *invalid;
+	ucs4_t ignored;
+	size_t len;
+
+	if (d->utf8.len == 0)
+		return true;
+	len = strnlen((const char *)d->utf8.ptr, d->utf8.len);
+	invalid = u8_check(d->utf8.ptr, len);
+	if (invalid)
+		len = (size_t)(invalid - d->utf8.ptr);
+	add_normalized(d, SLICE_OF(d->utf8.ptr, len), out);
+	buf_drop(&d->utf8, len);
+	if (d->utf8.len == 0)
+		return true;
+	return !end && u8_mbtoucr(&ignored, d->utf8.ptr, d->utf8.len) == incomplete;
 }
 
 bool text_decode(struct text_decoder *decoder, struct slice bytes, bool end, struct buf *out,
 		 struct err *err)
 {
-	for (size_t i = 0; i < bytes.len; i++) {
-		if (decoder->encoding == TEXT_UTF8) {
-			put_byte(decoder, bytes.ptr[i], out);
-			continue;
-		}
-		decoder->held[decoder->n_held++] = bytes.ptr[i];
-		if (!drain(decoder, false, out, err))
-			return false;
-	}
-	if (!end)
-		return true;
-	if (!drain(decoder, true, out, err))
+	const char *encoding = decoder->encoding;
+	bool is_converted;
+
+	if (encoding && !decoder->converter && !open_converter(encoding, &decoder->converter, err))
 		return false;
-	return decoder->n_held == 0 ||
-	       err_set(err, ERR_INVALID, "The UTF-16 text ends in the middle of a character.");
+	buf_add_slice(encoding ? &decoder->encoded : &decoder->utf8, bytes);
+	is_converted = !encoding || convert(decoder, end);
+	if (take_valid(decoder, end, out) && is_converted)
+		return true;
+	return err_set(
+		err, ERR_INVALID,
+		"line %" PRIu64 ": The input is not %s text. Name its encoding with "
+		"--encoding, such as Windows-1252 or UTF-16. A workbook must be saved as CSV.",
+		decoder->line_ends + 1, encoding ? encoding : "UTF-8");
+}
+
+void text_decoder_free(struct text_decoder *decoder)
+{
+	if (decoder->converter)
+		iconv_close(decoder->converter);
+	decoder->converter = NULL;
+	buf_free(&decoder->encoded);
+	buf_free(&decoder->utf8);
 }
 
 /* The length of the space at the start or the end of `text`, or 0. */
 static size_t space_at(struct slice text, bool (*has)(struct slice, const char *))
 {
-	static const char *const spaces[] = { " ",        "\t",           "\n",          "\r",
-					      "\xc2\xa0", "\xe2\x80\x8b", "\xef\xbb\xbf" };
+	static const char *const spaces[] = { " ",        "\t",           "\n",           "\r",
+					      "\xc2\xa0", "\xe2\x80\x8b", BYTE_ORDER_MARK };
 
 	for (size_t i = 0; i < ARRAY_LEN(spaces); i++)
 		if (has(text, spaces[i]))
@@ -132,7 +164,7 @@ struct slice text_trim(struct slice text)
 
 static bool read_all(int fd, size_t max, struct buf *text, struct err *err)
 {
-	struct text_decoder decoder = { 0 };
+	CLEANUP(buf_free) struct buf bytes = { 0 };
 	uint8_t chunk[READ_SIZE];
 	ssize_t n;
 
@@ -140,11 +172,17 @@ static bool read_all(int fd, size_t max, struct buf *text, struct err *err)
 		n = read(fd, chunk, sizeof(chunk));
 		if (n < 0 && errno != EINTR)
 			return err_set(err, ERR_INVALID, "%s", strerror(errno));
-		if (n >= 0 && !text_decode(&decoder, SLICE_OF(chunk, (size_t)n), n == 0, text, err))
-			return false;
-		if (text->len > max)
+		if (n > 0)
+			buf_add(&bytes, chunk, (size_t)n);
+		if (bytes.len > max)
 			return err_set(err, ERR_INVALID, "The file is larger than %zu bytes.", max);
 	} while (n != 0);
+	if (slice_count(buf_slice(&bytes), '\0') > 0)
+		return err_set(
+			err, ERR_INVALID,
+			"The file is not UTF-8 text. If it is UTF-16, convert it with `iconv "
+			"-f UTF-16 -t UTF-8`.");
+	text_normalize(buf_slice(&bytes), text);
 	return true;
 }
 
@@ -176,7 +214,7 @@ bool text_read_first_line(const char *path, struct arena *mem, const char **out,
 	*has_more = rest.len > 0;
 	if (text.len == 0)
 		return err_set(err, ERR_INVALID, "The file is empty.");
-	if (text.len > VALUE_MAX || memchr(text.ptr, 0, text.len))
+	if (text.len > VALUE_MAX)
 		return err_set(err, ERR_INVALID, "Expected one line of text of at most %d bytes.",
 			       VALUE_MAX);
 	*out = (const char *)arena_copy(mem, text).ptr;

@@ -55,6 +55,8 @@
 	  "Maps ipfs-cluster peers to their Kubo nodes: the output of " \
 	  "ipfs-cluster-ctl "                                           \
 	  "--enc=json peers ls, or lines of CLUSTER_ID KUBO_ID." }
+#define LIST_ENCODING \
+	{ "encoding", "NAME", "Encoding of the list, such as Windows-1252 or UTF-16. Default: UTF-8." }
 #define ALL_OWNERS_OPTION(help) { "all-owners", NULL, help }
 #define WEBHOOK_OF_ALL          ALL_OWNERS_OPTION("Select a webhook that was added with --all-owners.")
 #define AUDIT_FILTERS                                                            \
@@ -205,6 +207,7 @@ const struct command commands[] = {
 			 "Pin the whole DAG, or only its root block. Default: recursive." },
 		       { "wait", NULL, "Wait until every pin is pinned or has failed." },
 		       { "timeout", "DURATION", "Total time limit of --wait." },
+		       LIST_ENCODING,
 		       { "roots", NULL, "With -, accept paths such as ipfs://CID/1.json, and pin each root CID once." },
 		       { "verbose", NULL, "With -, print the id and CID of every pin." } } },
 	{ "pin ls", "[CID...]", "List pins, newest first.", NULL, cmd_pin_ls, 0, MANY, TO_SERVER,
@@ -263,6 +266,7 @@ const struct command commands[] = {
 	  "A CID as an argument or in --cid also names replaced content that a pin still keeps; that pin stays.",
 	  cmd_pin_rm, 0, MANY, TO_SERVER,
 	  .options = { { "all", NULL, "Remove all of the owner's pins of each CID argument." },
+		       LIST_ENCODING,
 		       PIN_FILTERS,
 		       PIN_CONTAINS,
 		       ALL_OWNERS_OPTION("Apply the filters to all owners. Requires a role for all owners."),
@@ -775,7 +779,8 @@ const struct command commands[] = {
 	  "of the IPFS compact denylist format. With -, stdin is such a denylist (for example Bad "
 	  "Bits) or any list that `pin add -` reads; skipped rules are reported.",
 	  cmd_deny_add, 1, MANY, TO_SERVER,
-	  .options = { { "reason", "TEXT", "Reason, shown to owners whose pins are refused." } } },
+	  .options = { { "reason", "TEXT", "Reason, shown to owners whose pins are refused." },
+		       LIST_ENCODING } },
 	{ "deny ls", "", "List the deny list.", NULL, cmd_deny_ls, TO_SERVER },
 	{ "deny rm", "CID|KEY|DIGEST...", "Remove content from the deny list.",
 	  "Pins that were blocked by the entry resume automatically.", cmd_deny_rm, 1, MANY,
@@ -862,6 +867,7 @@ const struct command commands[] = {
 		                           "of the nodes that the file names; may be repeated." },
 		       NEW_STORE,
 		       PEER_MAP,
+		       LIST_ENCODING,
 		       { "take", NULL,
 			 "Take over the Kubo pins that ipfs-cluster made, so that removing a pin "
 			 "later also unpins it. This takes effect after `pinfold migrate finish`." } } },
@@ -883,7 +889,8 @@ const struct command commands[] = {
 	  "with a verification, which lists the differences and exits with status 1 if there is "
 	  "one. Requires the role admin.",
 	  cmd_migrate, .max_args = 1, TO_SERVER,
-	  .options = { { "from-ipfs-cluster", "URL", "The REST API of a running ipfs-cluster." },
+	  .options = { LIST_ENCODING,
+		       { "from-ipfs-cluster", "URL", "The REST API of a running ipfs-cluster." },
 		       { "from-kubo", "URL", "The RPC API of a Kubo node." },
 		       { "mfs", NULL, "With --from-kubo: also pin the files of IPFS Desktop (MFS)." },
 		       { "from-psa", "URL", "A Pinning Service API endpoint." },

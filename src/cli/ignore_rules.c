@@ -80,8 +80,7 @@ bool ignore_rules_add(struct ignore_rules *rules, struct slice text, struct aren
 
 		if (!is_text || slice_count(line, '\0') > 0)
 			return err_set(err, ERR_INVALID,
-				       "Line %zu is not text in UTF-8 or UTF-16. Save the whole "
-				       "file as UTF-8.",
+				       "Line %zu is not UTF-8 text. Save the whole file as UTF-8.",
 				       number);
 		add_rule(rules, line, mem);
 	}

@@ -114,6 +114,7 @@ cli = declare_dependency(
     'help.c',
     'help_sections.c',
     'ignore_rules.c',
+    'list_encoding.c',
     'list_notes.c',
     'listing.c',
     'migrate/extra_pins.c',

@@ -4,7 +4,6 @@
 
 #include "base/alloc.h"
 #include "interop/list_parts.h"
-#include "model/utf8.h"
 
 #define OBJECT_MAX ((size_t)256 << 20) /* `ipfs pin ls --enc=json` is one object for all pins */
 
@@ -14,6 +13,7 @@ struct list_reader *list_reader_new(enum list_use use, const struct list_handler
 
 	r->use = use;
 	r->handler = *handler;
+	r->decoder.encoding = handler->encoding;
 	r->mem = arena_new();
 	r->kept = arena_new();
 	return r;
@@ -25,6 +25,7 @@ void list_reader_free(struct list_reader *reader)
 		return;
 	if (reader->table.open)
 		csv_free(&reader->table.parser);
+	text_decoder_free(&reader->decoder);
 	buf_free(&reader->text);
 	map_free(&reader->roots);
 	arena_free(reader->mem);
@@ -135,14 +136,9 @@ static void read_json(struct list_reader *r, struct slice text)
 static bool read_line(struct list_reader *r, struct slice line, struct err *err)
 {
 	struct slice trimmed = text_trim(line);
-	struct err ignored;
 
 	if (!r->table.row_line && is_filler(r, trimmed))
 		return true;
-	if (!utf8_check(line, NULL, &ignored)) {
-		list_refuse(r, "The line is not text in UTF-8 or UTF-16. Save the file as UTF-8.");
-		return true;
-	}
 	if (r->table.open)
 		return list_table_line(r, line, err);
 	if (slice_starts_with(trimmed, "{")) {
@@ -262,9 +258,10 @@ bool list_reader_feed(struct list_reader *reader, struct slice bytes, bool end, 
 	buf_drop(&reader->text, reader->text.len - rest.len);
 	if (last == STEP_FAILED)
 		return false;
-	if (!decoded)
-		return err_set(err, ERR_INVALID, "line %" PRIu64 ": %s", reader->lines_read + 1,
-			       undecoded.text);
+	if (!decoded) {
+		*err = undecoded;
+		return false;
+	}
 	if (end)
 		list_reader_flush(reader);
 	return check_rest(reader, end, err);

@@ -21,7 +21,8 @@ struct list_handler {
 	void (*entry)(void *ctx, uint64_t line, json_t *entry);
 	/* A line that cannot be read; reading goes on. */
 	void (*refused)(void *ctx, uint64_t line, const char *why);
-	bool takes_roots; /* a path stands for its root CID, and each CID is given once */
+	bool takes_roots;     /* a path stands for its root CID, and each CID is given once */
+	const char *encoding; /* of the input, as iconv names it; NULL: UTF-8 */
 };
 
 /* Something that was skipped or ignored on purpose, for the summary at the end. */

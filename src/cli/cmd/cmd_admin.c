@@ -6,6 +6,7 @@
 #include "cli/cmd/key_grant.h"
 #include "cli/cmd/site_notes.h"
 #include "cli/commands.h"
+#include "cli/list_encoding.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
 #include "cli/table.h"
@@ -278,9 +279,12 @@ enum exit_code cmd_deny_add(struct invocation *in)
 	CLEANUP(client_close) struct client client = { 0 };
 	CLEANUP(json) json_t *defaults = json_object();
 	enum exit_code worst = ask_build(in, members, ARRAY_LEN(members), defaults);
+	const bool reads_list = in->n_args == 1 && strcmp(in->args[0], "-") == 0;
 	struct deny_hits hits = { 0 };
 
-	if (!worst && in->n_args == 1 && strcmp(in->args[0], "-") == 0)
+	if (!worst)
+		worst = list_encoding_check(in, reads_list);
+	if (!worst && reads_list)
 		return deny_add_stdin(in, defaults);
 	if (!worst)
 		worst = client_open(in, &client);

@@ -3,6 +3,7 @@
 
 #include "cli/ask.h"
 #include "cli/commands.h"
+#include "cli/list_encoding.h"
 #include "cli/migrate/placement.h"
 #include "cli/migrate/sources.h"
 #include "cli/table.h"
@@ -59,7 +60,9 @@ static enum exit_code read_options(struct migration *m, const struct source *sou
 	m->mode = is_given(in, "dry-run")  ? MIGRATION_DRY_RUN
 		  : is_given(in, "verify") ? MIGRATION_VERIFY
 					   : MIGRATION_IMPORT;
-	code = ask_replicas(in, &m->has_replicas, &m->rf_min, &m->rf_max);
+	code = list_encoding_check(in, !source->option);
+	if (!code)
+		code = ask_replicas(in, &m->has_replicas, &m->rf_min, &m->rf_max);
 	return code ? code : peer_map_option(in, &m->map);
 }
 

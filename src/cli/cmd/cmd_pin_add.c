@@ -6,6 +6,7 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/pin_watch.h"
 #include "cli/commands.h"
+#include "cli/list_encoding.h"
 #include "cli/listing.h"
 #include "cli/outcome.h"
 #include "cli/table.h"
@@ -53,7 +54,7 @@ static enum exit_code check_add(const struct invocation *in)
 				in, "- (read CIDs from stdin) cannot be combined with other CIDs");
 	if (is_given(in, "timeout") && !is_given(in, "wait"))
 		return usage_error(in, "--timeout requires --wait");
-	return EXIT_DONE;
+	return list_encoding_check(in, strcmp(in->args[0], "-") == 0);
 }
 
 static void warn_about(struct client *client, const json_t *pin)

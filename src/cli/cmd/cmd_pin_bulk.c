@@ -438,7 +438,7 @@ static enum exit_code stream(struct invocation *in, enum list_use use, const jso
 				   &(struct list_handler){ .ctx = &b,
 							   .entry = on_entry,
 							   .refused = on_refused,
-							   .takes_roots = is_given(in, "roots") });
+							   .takes_roots = is_given(in, "roots"), .encoding = given(in, "encoding") });
 	if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode))
 		b.total_bytes = (uint64_t)st.st_size;
 	if (isatty(STDIN_FILENO))

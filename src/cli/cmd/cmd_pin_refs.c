@@ -130,15 +130,14 @@ static enum exit_code read_file(struct search *s)
 	const enum exit_code code =
 		receive_to_buf(&(struct receiver){ .client = s->client },
 			       content_route(s->client, s->id, "content", s->path), &bytes);
-	json_error_t error = { .text = "it is not text" };
+	json_error_t error;
 	CLEANUP(json) json_t *document = NULL;
 
 	if (code)
 		return code;
-	if (text_decode(&(struct text_decoder){ 0 }, buf_slice(&bytes), true, &text,
-			&(struct err){ 0 }))
-		document = json_loadb(text.len > 0 ? (const char *)text.ptr : "", text.len,
-				      JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
+	text_normalize(buf_slice(&bytes), &text);
+	document = json_loadb(text.len > 0 ? (const char *)text.ptr : "", text.len,
+			      JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &error);
 	s->n_files += document != NULL;
 	if (document)
 		add_links(s, document);

@@ -8,6 +8,7 @@
 #include "cli/cmd/pin_ref.h"
 #include "cli/cmd/pin_rm_matching.h"
 #include "cli/commands.h"
+#include "cli/list_encoding.h"
 #include "cli/outcome.h"
 #include "cli/table.h"
 
@@ -62,11 +63,14 @@ static enum exit_code remove_all(struct client *client, const char *cid)
 enum exit_code cmd_pin_rm(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
-	enum exit_code worst;
+	const bool reads_list = in->n_args == 1 && strcmp(in->args[0], "-") == 0;
+	enum exit_code worst = list_encoding_check(in, reads_list);
 
+	if (worst)
+		return worst;
 	if (pin_rm_is_by_filter(in))
 		return pin_rm_matching(in);
-	if (in->n_args == 1 && !strcmp(in->args[0], "-"))
+	if (reads_list)
 		return pin_rm_stdin(in);
 	if (!is_given(in, "all"))
 		return pin_call_each(in, "DELETE", "", NULL);

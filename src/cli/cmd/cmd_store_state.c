@@ -9,6 +9,7 @@
 #include "base/counted.h"
 #include "cli/ask.h"
 #include "cli/commands.h"
+#include "cli/list_encoding.h"
 #include "cli/migrate/pin_file.h"
 #include "cli/migrate/placement.h"
 #include "cli/migrate/state_export.h"
@@ -483,6 +484,7 @@ enum exit_code cmd_store_import(struct invocation *in)
 {
 	struct import m = { .name = in->n_args ? in->args[0] : "stdin",
 			    .fd = STDIN_FILENO,
+			    .file.decoder.encoding = given(in, "encoding"),
 			    .seen_mem = in->mem };
 	struct offline like = { 0 };
 	const char *path = offline_path(in, &like), *owner = owner_of(in);
@@ -499,6 +501,8 @@ enum exit_code cmd_store_import(struct invocation *in)
 		code = peer_map_option(in, &m.placement.map);
 	if (!code)
 		code = read_peers(in, &m.overrides);
+	if (!code)
+		code = list_encoding_check(in, true);
 	if (code)
 		return code;
 	if (in->n_args && (m.fd = open(m.name, O_RDONLY | O_CLOEXEC)) < 0) {

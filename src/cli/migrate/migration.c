@@ -425,7 +425,11 @@ enum exit_code migration_add_file(struct migration *m, int fd, struct slice head
 				  migration_prepare *prepare, void *ctx)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct file_reader r = { .m = m, .prepare = prepare, .ctx = ctx, .mem = mem };
+	struct file_reader r = { .m = m,
+				 .prepare = prepare,
+				 .ctx = ctx,
+				 .file.decoder.encoding = given(m->in, "encoding"),
+				 .mem = mem };
 	struct err err;
 	bool ok = pin_file_feed(&r.file, head, false, on_text, &r, &err) && read_file(&r, fd, &err);
 

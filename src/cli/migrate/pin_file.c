@@ -38,11 +38,18 @@ static bool take_pins(struct pin_file *f, bool end, pin_file_fn *each, void *ctx
 bool pin_file_feed(struct pin_file *file, struct slice bytes, bool end, pin_file_fn *each,
 		   void *ctx, struct err *err)
 {
-	return text_decode(&file->decoder, bytes, end, &file->in, err) &&
-	       take_pins(file, end, each, ctx, err);
+	struct err undecoded;
+	const bool is_decoded = text_decode(&file->decoder, bytes, end, &file->in, &undecoded);
+
+	if (!take_pins(file, end && is_decoded, each, ctx, err))
+		return false;
+	if (!is_decoded)
+		*err = undecoded;
+	return is_decoded;
 }
 
 void pin_file_free(struct pin_file *file)
 {
+	text_decoder_free(&file->decoder);
 	buf_free(&file->in);
 }

@@ -33,7 +33,7 @@ static enum exit_code add_file(struct migration *m, int fd, const char *name)
 	enum list_kind kind;
 	struct err err;
 
-	if (!source_list_sniff(fd, &head, &kind, &err)) {
+	if (!source_list_sniff(fd, given(m->in, "encoding"), &head, &kind, &err)) {
 		err_wrap(&err, "%s", name);
 		return failed(&err);
 	}

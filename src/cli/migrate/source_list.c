@@ -25,10 +25,11 @@ static bool read_more(int fd, struct buf *out, struct err *err)
 	return true;
 }
 
-bool source_list_sniff(int fd, struct buf *head, enum list_kind *kind, struct err *err)
+bool source_list_sniff(int fd, const char *encoding, struct buf *head, enum list_kind *kind,
+		       struct err *err)
 {
 	CLEANUP(buf_free) struct buf text = { 0 };
-	struct text_decoder decoder = { 0 };
+	CLEANUP(text_decoder_free) struct text_decoder decoder = { .encoding = encoding };
 
 	do {
 		size_t before = head->len;
@@ -113,9 +114,12 @@ static void on_entry(void *ctx, uint64_t line, json_t *entry)
 enum exit_code source_list(struct migration *m, int fd, struct slice head, const char *name)
 {
 	struct source s = { m };
+	const struct list_handler handler = { .ctx = &s,
+					      .entry = on_entry,
+					      .refused = on_refused,
+					      .encoding = given(m->in, "encoding") };
 	CLEANUP(list_reader_free)
-	struct list_reader *reader =
-		list_reader_new(LIST_PIN_ADD, &(struct list_handler){ &s, on_entry, on_refused });
+	struct list_reader *reader = list_reader_new(LIST_PIN_ADD, &handler);
 	CLEANUP(buf_free) struct buf bytes = { 0 };
 	struct err err;
 	bool ok;

@@ -90,8 +90,7 @@ static bool read_text(struct slice file, struct reading *r)
 {
 	CLEANUP(buf_free) struct buf text = { 0 };
 
-	if (!text_decode(&(struct text_decoder){ 0 }, file, true, &text, &(struct err){ 0 }))
-		return false;
+	text_normalize(file, &text);
 	return read_pem(buf_slice(&text), r) || read_base64(buf_slice(&text), r);
 }
 

@@ -3,5 +3,5 @@
 
 #include "service/follows/ipns_key.h"
 
-/* Reads either format of `ipfs key export`, also in base64 or UTF-16.  ERR_INVALID never quotes the file. */
+/* Reads either format of `ipfs key export`, also in base64.  ERR_INVALID never quotes the file. */
 bool ipns_key_import(struct slice file, struct ipns_key *out, struct err *err) MUST_CHECK;

@@ -46,14 +46,13 @@ class Readers(servers.Story):
         (self.dir / "key").write_bytes(data)
         return self.p.cli("publish", "--name", site, "--import-key", str(self.dir / "key"), **more).stderr
 
-    def test_a_key_is_read_in_base64_and_in_utf16(self):
+    def test_a_key_is_read_in_base64_and_as_an_editor_saves_it(self):
         binary, pem = "libp2p-protobuf-cleartext", "pem-pkcs8-cleartext"
         for n, (form, save) in enumerate((
             (binary, base64.b64encode),
             (binary, base64.encodebytes),
             (binary, lambda key: base64.b64encode(key).rstrip(b"=")),
-            (binary, lambda key: base64.encodebytes(key).decode().replace("\n", "\r\n").encode("utf-16")),
-            (pem, lambda key: key.decode().encode("utf-16")),
+            (binary, lambda key: base64.encodebytes(key).decode().replace("\n", "\r\n").encode("utf-8-sig")),
             (pem, lambda key: key.decode().encode("utf-8-sig")),
             (pem, base64.encodebytes),
         )):
@@ -66,7 +65,7 @@ class Readers(servers.Story):
         binary = self.export("old", "libp2p-protobuf-cleartext")
         pem = self.export("old", "pem-pkcs8-cleartext")
         pkcs1 = subprocess.check_output(["openssl", "rsa", "-traditional"], input=pem, stderr=subprocess.DEVNULL)
-        for data in (binary, base64.encodebytes(binary), pem, pem.decode().encode("utf-16"), pkcs1):
+        for data in (binary, base64.encodebytes(binary), pem, pkcs1):
             self.assertIn("type RSA", self.import_key(data, "old", code=1))
         self.assertIn("not an Ed25519 key", self.import_key(b"hello", "old", code=1))
 

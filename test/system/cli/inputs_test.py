@@ -5,6 +5,7 @@ import base64
 import hashlib
 import json
 import subprocess
+import zipfile
 
 import servers
 from servers import cid_of, until
@@ -46,12 +47,12 @@ class Lists(servers.Story):
         pins = self.p.ask("GET", "/v1/pins", headers={"Pinfold-Owner": owner}).json["pins"]
         return sorted((pin["cid"], pin.get("name", ""), pin["mode"]) for pin in pins)
 
-    def add(self, data, code=0):
+    def add(self, data, *options, code=0):
         """Adds a list for a new owner; returns that owner's pins and the command's output."""
         type(self).owners += 1
         self.owner = f"owner{self.owners}"
         data = data if isinstance(data, bytes) else data.encode()
-        said = run(self.p, "pin", "add", "-", "--owner", self.owner, stdin=data, code=code)
+        said = run(self.p, "pin", "add", "-", "--owner", self.owner, *options, stdin=data, code=code)
         return self.pins(self.owner), said
 
     def test_a_saved_file_gives_the_same_pins_as_a_clean_one(self):
@@ -59,9 +60,44 @@ class Lists(servers.Story):
         for text in (f"\ufeff{A}\r\n{B}\r\n", f"# mine\n\n{A}\r{B}", f'"{A}"\n"{B}"\n', json.dumps([A, B], indent=2),
                      f"Export\n\ntokenID, Cid\n1, {A}\n2, {B}\n", f"{A}/\nipfs://ipfs/{B}",
                      f"https://gateway.example/ipfs/{A}?filename=a.png\nhttps://{B}.ipfs.gateway.example/\n"):
-            for encoding in ("utf-8", "utf-16-le", "utf-16-be"):
-                with self.subTest(text=text, encoding=encoding):
-                    self.assertEqual(self.add(text.encode(encoding))[0], clean)
+            with self.subTest(text=text):
+                self.assertEqual(self.add(text)[0], clean)
+                self.assertEqual(self.add(text.encode("utf-16-be"), "--encoding", "UTF-16BE")[0], clean)
+
+    def test_each_command_reads_a_list_in_the_encoding_that_is_named(self):
+        option = ("--encoding", "Windows-1252")
+        saved = f"name;cid\r\ncafé €;{A}\r\n".encode("cp1252")
+        self.assertEqual(self.add(saved, *option)[0], [(A, "café €", "recursive")])
+        run(self.p, "pin", "rm", "-", "--owner", self.owner, *option, stdin=saved)
+        self.assertEqual(self.pins(self.owner), [])
+        export = json.dumps({"cid": B, "name": "déjà", "replication_factor_min": 1, "replication_factor_max": 1},
+                            ensure_ascii=False).encode("cp1252")
+        for data in (saved, export):
+            run(self.p, "migrate", "-", "--owner", self.owner, *option, stdin=data)
+        self.assertEqual(sorted(pin[1] for pin in self.pins(self.owner)), ["café €", "déjà"])
+        run(self.p, "deny", "add", "-", *option, stdin=f"cid;reason\n{cid_of('1252')};volé\n".encode("cp1252"))
+        self.assertIn("volé", run(self.p, "deny", "ls", "--json"))
+        offline = ("--data", self.dir / "imported")
+        run(self.p, "store", "import", *offline, *option, stdin=export)
+        self.assertIn("déjà", run(self.p, "store", "export", *offline))
+
+    def test_what_is_not_text_stops_a_list_with_one_message(self):
+        with zipfile.ZipFile(self.dir / "pins.xlsx", "w") as workbook:
+            workbook.writestr("xl/sharedStrings.xml", f"\n{A}\n{B}\n{C}\n")
+        for data, line, added in (((self.dir / "pins.xlsx").read_bytes(), 1, []), (f"{A}\n{B}\n".encode("utf-16"), 1, []),
+                                  (f"cid,name\n{A},a\n{B},é\n{C},è\n".encode("cp1252"), 3, [A])):
+            pins, said = self.add(data, code=1)
+            self.assertEqual([pin[0] for pin in pins], added)
+            self.assertEqual(said.count("line "), 1, said)
+            self.assertRegex(said, f"line {line}: .*--encoding.*workbook must be saved as CSV")
+            self.assertEqual(self.p.ask("POST", "/v1/bulk/parse", raw=data).status, 400)
+
+    def test_an_entry_overrides_the_gateway_option_in_either_spelling(self):
+        lines = [{"cid": A}, {"cid": B, "gateway": "on"}, {"cid": C, "meta": {"pinfold.gateway": "on"}}]
+        self.add("\n".join(map(json.dumps, lines)), "--gateway", "off")
+        pins = self.p.ask("GET", "/v1/pins", headers={"Pinfold-Owner": self.owner}).json["pins"]
+        opted_out = {pin["cid"]: pin.get("meta") == {"pinfold.gateway": "off"} for pin in pins}
+        self.assertEqual(opted_out, {A: True, B: False, C: False})
 
     def test_listings_of_other_tools(self):
         pins, said = self.add(f"{A} recursive\n{B} direct\n{C} indirect\n")
@@ -159,9 +195,11 @@ class Lists(servers.Story):
 
     def test_key_files(self):
         file = self.dir / "key"
-        for data in (f"{self.p.key} \n".encode(), f"\ufeff{self.p.key}\r\n".encode(), self.p.key.encode("utf-16")):
+        for data in (f"{self.p.key} \n".encode(), f"\ufeff{self.p.key}\r\n".encode()):
             file.write_bytes(data)
             run(self.p, "status", "--key-file", file, PINFOLD_KEY=None)
+        file.write_text(self.p.key, encoding="utf-16")
+        self.assertIn("iconv -f UTF-16", run(self.p, "status", "--key-file", file, code=2))
         file.write_text("two words")
         self.assertIn("--key-file: ", run(self.p, "status", "--key-file", file, code=2))
 
@@ -182,7 +220,7 @@ class Files(servers.Story):
         nodes += [self.fake("--id", "1" + peer) for peer in ids[1:]]
         auth = self.write("auth", f"\ufeffbearer:{secret} \r\n".encode())
         config = {"kubo": [{"url": f"/ip4/127.0.0.1/tcp/{nodes[0].port}", "auth_file": auth}, f"{nodes[1].url}/api/v0"]}
-        p = servers.Pinfold(self.home, config=self.write("config.json", json.dumps(config).encode("utf-16"))).start()
+        p = servers.Pinfold(self.home, config=self.write("config.json", json.dumps(config).encode("utf-8-sig"))).start()
         self.addCleanup(p.stop)
         p.cli("peer", "add", f"/ip4/127.0.0.1/tcp/{nodes[2].port}")
         until(lambda: {q.get("url") for q in p.peers() if q["up"]} == {n.url for n in nodes}, "all nodes are up")

@@ -3,6 +3,7 @@
 
 #include "interop/list_reader.h"
 #include "model/cid.h"
+#include "model/utf8.h"
 #include "role/api/call.h"
 
 /* A short line can cause a long message, so their number bounds the reply. */
@@ -73,6 +74,8 @@ bool v1_bulk_parse(struct call *c, struct err *err)
 	const struct list_note *notes;
 	size_t n_notes;
 
+	if (!utf8_check(c->req->body, NULL, err)) /* the reader would recommend --encoding */
+		return err_wrap(err, "the list must be UTF-8 text");
 	json_begin_object(&w);
 	json_key(&w, "entries");
 	json_begin_array(&w);
