@@ -160,6 +160,15 @@ static size_t take_transfer(char *bytes, size_t size, size_t n, void *ctx)
 	return 0;
 }
 
+static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)
+{
+	const struct exchange *x = ctx;
+
+	if (x->transfer->take_header)
+		x->transfer->take_header(x->transfer->ctx, SLICE_OF(bytes, size * n));
+	return size * n;
+}
+
 static int check_stopping(void *ctx, curl_off_t to_receive UNUSED, curl_off_t received UNUSED,
 			  curl_off_t to_send UNUSED, curl_off_t sent UNUSED)
 {
@@ -179,8 +188,12 @@ static void configure_transfer(struct exchange *x, const struct fetch_transfer *
 	curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, transfer->method);
 	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, 0L);
 	curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, TRANSFER_CONNECT_MS);
-	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, TRANSFER_RATE_MIN);
-	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, TRANSFER_STALL_S);
+	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT,
+			 transfer->silence_s ? 1L : TRANSFER_RATE_MIN);
+	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME,
+			 transfer->silence_s ? transfer->silence_s : TRANSFER_STALL_S);
+	curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, take_header);
+	curl_easy_setopt(curl, CURLOPT_HEADERDATA, x);
 	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take_transfer);
 	curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, check_stopping);
 	curl_easy_setopt(curl, CURLOPT_XFERINFODATA, x);
@@ -199,6 +212,15 @@ static bool discard_body(void *body, struct http_attempt failed UNUSED, int64_t 
 {
 	((struct buf *)body)->len = 0;
 	return true;
+}
+
+static bool restart_transfer(void *ctx, struct http_attempt failed, int64_t wait_us)
+{
+	const struct exchange *x = ctx;
+
+	x->body->len = 0;
+	return x->transfer->restart(x->transfer->ctx, failed.status,
+				    transport_error_text(x->curl, failed.code), wait_us);
 }
 
 static int64_t timeout_of(const struct fetch_request *request)
@@ -225,14 +247,29 @@ static void configure(const struct fetcher *fetcher, const struct fetch_request 
 	}
 }
 
+static struct http_attempt perform(const struct fetch_request *request, CURL *curl,
+				   struct exchange *x)
+{
+	if (request->transfer && request->transfer->retry_policy)
+		return transport_repeat(curl, &(struct transport_retries){
+						      .policy = request->transfer->retry_policy,
+						      .discard = restart_transfer,
+						      .ctx = x });
+	if (request->repeatable)
+		return transport_repeat(
+			curl, &(struct transport_retries){ .policy = &retry_policy,
+							   .timeout_us = timeout_of(request),
+							   .discard = discard_body,
+							   .ctx = x->body });
+	return transport_perform(curl);
+}
+
 bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, struct arena *mem,
 	       struct fetch_reply *out, struct err *err)
 {
 	CLEANUP(buf_free) struct buf body = { 0 };
 	struct exchange x = { fetcher, &body, request->max_reply ? request->max_reply : BODY_MAX };
 	const char *name = request->name ? request->name : request->url;
-	const struct transport_retries retries = { &retry_policy, timeout_of(request), discard_body,
-						   &body };
 	CURL *curl = take_handle(fetcher);
 	struct curl_slist *headers;
 	struct http_attempt last;
@@ -251,7 +288,7 @@ bool fetch_url(struct fetcher *fetcher, const struct fetch_request *request, str
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
 	curl_easy_setopt(curl, CURLOPT_WRITEDATA, &x);
 	curl_easy_setopt(curl, CURLOPT_OPENSOCKETDATA, &x);
-	last = request->repeatable ? transport_repeat(curl, &retries) : transport_perform(curl);
+	last = perform(request, curl, &x);
 	out->status = last.status;
 	out->retry_after_us = last.retry_after_us;
 	out->location = location_of(curl, mem);

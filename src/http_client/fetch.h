@@ -1,5 +1,6 @@
 /*
- * fetch.h -- blocking HTTP calls to identity and payment providers, OPA, Vault, webhooks, gateways and buckets.
+ * fetch.h -- blocking HTTP calls to identity and payment providers, OPA, Vault, webhooks, gateways, buckets
+ * and the sources of a migration.
  *
  * Redirects are not followed, and replies are limited in size.  Connections are reused.  Any
  * thread.
@@ -13,6 +14,7 @@
 #include "model/origin_filter.h"
 
 struct fetcher;
+struct http_retry_policy;
 
 /* `ca_file` replaces the system's certificate authorities unless it is NULL or empty. */
 struct fetcher *fetcher_new(const char *ca_file);
@@ -42,6 +44,13 @@ struct fetch_transfer {
 	bool (*take)(void *ctx, struct slice bytes, struct err *err);
 	/* Is called about once a second even while nothing arrives, and may fail the call.  May be NULL. */
 	bool (*goes_on)(void *ctx, struct err *err);
+	/* Takes each header and trailer line of the reply.  May be NULL. */
+	void (*take_header)(void *ctx, struct slice line);
+	/* If it is set, transient failures start the transfer again on this schedule. */
+	const struct http_retry_policy *retry_policy;
+	/* Is called before each such wait, to discard what was taken.  False gives up. */
+	bool (*restart)(void *ctx, long status, const char *cause, int64_t wait_us);
+	long silence_s; /* if it is set, the transfer may be slow, and fails only after this silence */
 	void *ctx;
 };
 

@@ -1,6 +1,5 @@
 #include "cli/migrate/fetch.h"
 
-#include <curl/curl.h>
 #include <jansson.h>
 #include <strings.h>
 #include <unistd.h>
@@ -9,14 +8,13 @@
 #include "base/text_input.h"
 #include "cli/migrate/temp_file.h"
 #include "cli/table.h"
-#include "http_client/transport.h"
+#include "http_client/fetch.h"
+#include "http_client/retry.h"
 #include "kubo/address.h"
 #include "model/excerpt.h"
 
-#define TEXT_MAX    ((size_t)64 << 20)
-#define REFUSAL_MAX 4096
-#define CONNECT_S   30
-#define SILENCE_S   600
+#define TEXT_MAX  ((size_t)64 << 20)
+#define SILENCE_S 600
 
 static const struct http_retry_policy retry_policy = {
 	.backoff_us = { US_PER_S, US_PER_MIN, 2 },
@@ -47,39 +45,36 @@ bool remote_init(const char *url, const char *token_file, struct arena *mem, str
 
 struct transfer {
 	const struct remote *remote;
-	CURL *curl;
 	FILE *file; /* NULL: the body goes to `text` */
 	struct buf text;
 	char stream_error[160];
-	long status;
 };
 
-static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
+static bool take_body(void *ctx, struct slice bytes, struct err *err)
 {
 	struct transfer *t = ctx;
 
-	curl_easy_getinfo(t->curl, CURLINFO_RESPONSE_CODE, &t->status);
-	if (t->status / 100 == 2 && t->file)
-		return fwrite(bytes, 1, size * n, t->file);
-	if (t->text.len > (t->status / 100 == 2 ? TEXT_MAX : REFUSAL_MAX))
-		return 0;
-	buf_add(&t->text, bytes, size * n);
-	return size * n;
+	if (t->file)
+		return fwrite(bytes.ptr, 1, bytes.len, t->file) == bytes.len ||
+		       temp_file_failed(err);
+	buf_add_slice(&t->text, bytes);
+	return t->text.len <= TEXT_MAX ||
+	       err_set(err, ERR_TOO_MUCH, "%s sent more than 64 MiB.", t->remote->shown);
 }
 
-static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
+static void take_header(void *ctx, struct slice line)
 {
 	static const char name[] = "X-Stream-Error:";
 	const size_t len = sizeof(name) - 1;
 	struct transfer *t = ctx;
 
-	if (size * n > len && !t->stream_error[0] && strncasecmp(bytes, name, len) == 0)
+	if (line.len > len && !t->stream_error[0] &&
+	    strncasecmp((const char *)line.ptr, name, len) == 0)
 		snprintf(t->stream_error, sizeof(t->stream_error), "%.*s",
-			 SLICE_FMT(text_trim(SLICE_OF(bytes + len, size * n - len))));
-	return size * n;
+			 SLICE_FMT(text_trim(SLICE_OF(line.ptr + len, line.len - len))));
 }
 
-static bool discard_attempt(void *ctx, struct http_attempt failed, int64_t wait_us)
+static bool restart(void *ctx, long status, const char *cause, int64_t wait_us)
 {
 	const double wait_s = (double)wait_us / US_PER_S;
 	struct transfer *t = ctx;
@@ -88,43 +83,13 @@ static bool discard_attempt(void *ctx, struct http_attempt failed, int64_t wait_
 		return false;
 	t->text.len = 0;
 	t->stream_error[0] = '\0';
-	if (failed.status >= 300)
+	if (status >= 300)
 		fprintf(stderr, "%s answered HTTP %ld. Retrying in %.1f s.\n", t->remote->shown,
-			failed.status, wait_s);
+			status, wait_s);
 	else
 		fprintf(stderr, "Cannot read from %s: %s. Retrying in %.1f s.\n", t->remote->shown,
-			curl_easy_strerror(failed.code), wait_s);
+			cause, wait_s);
 	return true;
-}
-
-static CURLcode download(const struct remote *remote, const char *path, struct transfer *t)
-{
-	const struct transport_retries retries = { &retry_policy, .discard = discard_attempt,
-						   .ctx = t };
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CURL *curl = t->curl = curl_easy_init();
-	struct http_attempt last;
-
-	if (!curl)
-		return CURLE_FAILED_INIT;
-	transport_setup(curl, &(struct transport_options){
-				      .url = arena_printf(mem, "%s%s", remote->url, path),
-				      .connect_us = CONNECT_S * US_PER_S,
-			      });
-	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-	curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, (long)SILENCE_S);
-	curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body);
-	curl_easy_setopt(curl, CURLOPT_WRITEDATA, t);
-	curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, on_header);
-	curl_easy_setopt(curl, CURLOPT_HEADERDATA, t);
-	if (remote->token) {
-		curl_easy_setopt(curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
-		curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, remote->token);
-	}
-	last = transport_repeat(curl, &retries);
-	t->status = last.status;
-	curl_easy_cleanup(curl);
-	return last.code;
 }
 
 /* The service's own words: of a Pinning Service API error, of a similar object, or its whole reply. */
@@ -147,37 +112,47 @@ static const char *reason_in(struct slice body, struct arena *mem)
 	return *reason ? text_cleaned(reason, mem) : "no reason given";
 }
 
-static bool outcome(const struct remote *remote, const struct transfer *t, CURLcode code,
+static bool outcome(const struct transfer *t, const struct fetch_reply *reply, struct arena *mem,
 		    struct err *err)
 {
-	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const char *shown = t->remote->shown;
+	const long status = reply->status;
 
-	if (t->status == 401 || t->status == 403)
+	if (status == 401 || status == 403)
 		return err_set(err, ERR_DENIED,
 			       "%s refused access (HTTP %ld): %s. Check --token-file or the URL's "
 			       "USER:PASSWORD.",
-			       remote->shown, t->status, reason_in(buf_slice(&t->text), mem));
-	if (t->status != 0 && t->status / 100 != 2)
-		return err_set(err,
-			       t->status == 400 || t->status == 422 ? ERR_INVALID : ERR_CORRUPT,
-			       "%s answered HTTP %ld: %s", remote->shown, t->status,
-			       reason_in(buf_slice(&t->text), mem));
-	if (code == CURLE_WRITE_ERROR)
-		return t->file ? temp_file_failed(err)
-			       : err_set(err, ERR_TOO_MUCH, "%s sent more than 64 MiB.",
-					 remote->shown);
-	if (code != CURLE_OK)
-		return err_set(err, ERR_UNAVAILABLE, "Cannot read from %s: %s.", remote->shown,
-			       curl_easy_strerror(code));
+			       shown, status, reason_in(reply->body, mem));
+	if (status != 200)
+		return err_set(err, status == 400 || status == 422 ? ERR_INVALID : ERR_CORRUPT,
+			       "%s answered HTTP %ld: %s", shown, status,
+			       reason_in(reply->body, mem));
 	return !t->stream_error[0] ||
-	       err_set(err, ERR_CORRUPT, "%s ended its list with an error: %s", remote->shown,
+	       err_set(err, ERR_CORRUPT, "%s ended its list with an error: %s", shown,
 		       excerpt(slice_str(t->stream_error)).text);
 }
 
 static bool get(const struct remote *remote, const char *path, struct transfer *t, struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(fetcher_free) struct fetcher *fetcher = fetcher_new(NULL);
+	const struct fetch_transfer transfer = { .method = "GET",
+						 .take = take_body,
+						 .take_header = take_header,
+						 .retry_policy = &retry_policy,
+						 .restart = restart,
+						 .silence_s = SILENCE_S,
+						 .ctx = t };
+	struct fetch_request request = { .url = arena_printf(mem, "%s%s", remote->url, path),
+					 .name = arena_printf(mem, "Cannot read from %s",
+							      remote->shown),
+					 .transfer = &transfer };
+	struct fetch_reply reply;
+
+	if (remote->token)
+		request.header = arena_printf(mem, "Authorization: Bearer %s", remote->token);
 	t->remote = remote;
-	return outcome(remote, t, download(remote, path, t), err);
+	return fetch_url(fetcher, &request, mem, &reply, err) && outcome(t, &reply, mem, err);
 }
 
 bool fetch_to_file(const struct remote *remote, const char *path, FILE *out, struct err *err)
