@@ -42,7 +42,7 @@ export async function edit(listed) {
         headers: { 'If-Match': `"${pin.revision}"` },
         body: {
           name, tags: commaList(tags), replicas: parseReplicas(replicas), priority: Number(priority), zones: commaList(zones),
-          gateway: visibility.isChanged() ? visibility.setting() : undefined, // a cluster refuses this field during an upgrade
+          gateway: visibility.isChanged() ? visibility.setting() : undefined,
         },
       });
       toast('Pin saved.');

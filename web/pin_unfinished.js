@@ -10,7 +10,7 @@ import { card, facts, notice, table } from './widgets.js';
 /** @param {Pin} pin */
 export const unfinishedNotices = ({ unfinished }) => unfinished?.notes.map((note) => notice(note));
 
-/** A complete search is exact.  A worker of an earlier release reports no bytes. @param {Pin} pin @param {Report} [report] */
+/** A complete search is exact. @param {Pin} pin @param {Report} [report] */
 function amounts({ unfinished }, report) {
   if (!unfinished) return false;
   const { arrived_bytes: reported, min_size: least = 0, limit } = unfinished;

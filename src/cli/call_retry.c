@@ -38,7 +38,7 @@ bool call_is_refusal(const struct call_attempt *attempt)
 	return status / 100 == 4 || status == 501;
 }
 
-bool call_key_is_unsupported(const struct call_attempt *attempt)
+static bool key_is_unsupported(const struct call_attempt *attempt)
 {
 	return attempt->has_key && attempt->http.status == 400 &&
 	       strstr(attempt->detail, "support Idempotency-Key");
@@ -54,7 +54,7 @@ bool call_secret_is_lost(const struct call_attempt *attempt)
 /* A full disk has no room for the key, but an order such as a garbage collection needs none. */
 static bool fails_for_its_key(const struct call_attempt *attempt)
 {
-	return call_key_is_unsupported(attempt) ||
+	return key_is_unsupported(attempt) ||
 	       (attempt->has_key && strcmp(attempt->code, "no_space") == 0);
 }
 

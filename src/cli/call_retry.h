@@ -27,9 +27,6 @@ bool call_is_transient(const struct call_attempt *attempt, unsigned made);
 /* Whether the server has answered that it will not do this, as opposed to failing or asking for a wait. */
 bool call_is_refusal(const struct call_attempt *attempt);
 
-/* Whether the server has refused the request because this route takes no key in its release. */
-bool call_key_is_unsupported(const struct call_attempt *attempt);
-
 /* Whether the server has refused a repetition because it does not keep a reply with a secret. */
 bool call_secret_is_lost(const struct call_attempt *attempt);
 

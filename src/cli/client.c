@@ -1,6 +1,7 @@
 #include "cli/client.h"
 #include "base/alloc.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,7 @@
 #include "base/counted.h"
 #include "base/display_control.h"
 #include "base/percent.h"
+#include "base/protocol_number.h"
 #include "cli/client_tries.h"
 #include "cli/table.h"
 #include "http_client/transport.h"
@@ -46,6 +48,55 @@ static void set_trust(struct client *client)
 	curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
 }
 
+const char *client_reply_header(const struct client *client, const char *name)
+{
+	struct curl_header *header;
+
+	if (curl_easy_header(client->curl, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
+		return "";
+	return header->value;
+}
+
+/* Ends the transfer before the body of a reply from a server that is too old. */
+static size_t take_header(char *line, size_t size, size_t n, void *ctx)
+{
+	struct client *client = ctx;
+	struct server_protocol seen;
+	struct reply_head head;
+
+	if (n == 0 || (*line != '\r' && *line != '\n')) /* a blank line ends the head */
+		return size * n;
+	head = (struct reply_head){
+		.protocol = client_reply_header(client, "Pinfold-Protocol"),
+		.content_type = client_reply_header(client, "Content-Type"),
+		.exposed = client_reply_header(client, "Access-Control-Expose-Headers"),
+	};
+	curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &head.status);
+	seen = server_protocol_of(head);
+	if (seen.verdict != SERVER_UNKNOWN && client->protocol.verdict != SERVER_TOO_OLD)
+		client->protocol = seen;
+	return client->protocol.verdict == SERVER_TOO_OLD ? 0 : size * n;
+}
+
+struct http_attempt client_attempt(const struct client *client, CURLcode sent)
+{
+	if (client->protocol.verdict == SERVER_TOO_OLD)
+		return (struct http_attempt){ .code = CURLE_WRITE_ERROR };
+	return transport_attempt(client->curl, sent);
+}
+
+static enum exit_code refuse_old_server(struct client *client)
+{
+	if (!client->has_said_too_old)
+		fprintf(stderr,
+			"pinfold: The server at %s is too old: it has protocol %lu, and this "
+			"program needs protocol %d.\nUpgrade and restart the server, or use the "
+			"pinfold program of the server's release.\n",
+			client->base, client->protocol.number, PINFOLD_PROTOCOL);
+	client->has_said_too_old = true;
+	return EXIT_FAILED;
+}
+
 struct curl_slist *client_prepare(struct client *client, const char *method, const char *path,
 				  const char *accept, const char *content_type)
 {
@@ -53,6 +104,7 @@ struct curl_slist *client_prepare(struct client *client, const char *method, con
 	struct curl_slist *headers = NULL;
 	CURL *curl = client->curl;
 
+	assert(strcmp(method, "GET") == 0 || client->protocol.verdict == SERVER_USABLE);
 	if (client->key)
 		headers = curl_slist_append(headers, arena_printf(mem, "Authorization: Bearer %s",
 								  client->key));
@@ -74,6 +126,8 @@ struct curl_slist *client_prepare(struct client *client, const char *method, con
 			      });
 	curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, method);
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+	curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, take_header);
+	curl_easy_setopt(curl, CURLOPT_HEADERDATA, client);
 	set_trust(client);
 	curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	return headers;
@@ -173,6 +227,8 @@ enum exit_code client_outcome(struct client *client, CURLcode code, struct slice
 {
 	long status = 0;
 
+	if (client->protocol.verdict == SERVER_TOO_OLD)
+		return refuse_old_server(client);
 	curl_easy_getinfo(client->curl, CURLINFO_RESPONSE_CODE, &status);
 	if (status == 0)
 		return unreached(client, code);
@@ -188,11 +244,7 @@ enum exit_code client_outcome(struct client *client, CURLcode code, struct slice
 
 static uint64_t header_number(const struct client *client, const char *name)
 {
-	struct curl_header *header;
-
-	if (curl_easy_header(client->curl, name, 0, CURLH_HEADER, -1, &header) != CURLHE_OK)
-		return 0;
-	return strtoull(header->value, NULL, 10);
+	return strtoull(client_reply_header(client, name), NULL, 10);
 }
 
 void client_report_copies(const struct client *client)
@@ -277,6 +329,32 @@ enum exit_code client_get_text(struct client *client, const char *path, struct b
 	return client_tries_outcome(&tries, buf_slice(&answer));
 }
 
+/* Every release has this route, and it needs no key.  The change then reuses the connection. */
+enum exit_code client_check_protocol(struct client *client)
+{
+	static const struct client_request probe = { .method = "GET", .path = "/v1/auth/methods" };
+	CLEANUP(buf_free) struct buf answer = { 0 };
+	struct client_tries tries;
+	enum exit_code code;
+
+	if (client->protocol.verdict == SERVER_USABLE)
+		return EXIT_DONE;
+	if (client->protocol.verdict == SERVER_TOO_OLD)
+		return refuse_old_server(client);
+	tries = client_tries_begin(client, CALL_READS);
+	exchange(&tries, &probe, "application/json", &answer);
+	if (client->protocol.verdict == SERVER_USABLE)
+		return EXIT_DONE;
+	code = client_tries_outcome(&tries, buf_slice(&answer));
+	if (client->protocol.verdict == SERVER_UNKNOWN && client->status != 0)
+		fprintf(stderr,
+			"pinfold: The reply to GET %s%s did not come from a Pinfold server, so no "
+			"change was sent.\n",
+			client->base, probe.path);
+	client->status = 0; /* of the change */
+	return code ? code : EXIT_FAILED;
+}
+
 static bool is_absent(const struct client_request *request, const struct call_attempt *last)
 {
 	if (request->absent == CLIENT_ANY_REFUSAL || request->is_for_note)
@@ -340,7 +418,9 @@ enum exit_code client_send(struct client *client, struct client_request request,
 	}
 	if (text)
 		request.text = text;
-	code = send_text(client, &request, reply);
+	code = strcmp(request.method, "GET") == 0 ? EXIT_DONE : client_check_protocol(client);
+	if (!code)
+		code = send_text(client, &request, reply);
 	free(text);
 	return code;
 }
@@ -484,11 +564,14 @@ static CURLcode transfer_lines(struct lines *l, const char *path, struct slice b
 enum exit_code client_post_lines(struct client *client, const char *path, struct slice body,
 				 line_fn *each, void *ctx)
 {
-	struct client_tries tries = client_tries_begin(client, body.ptr ? CALL_LINES : CALL_READS);
+	enum exit_code code = body.ptr ? client_check_protocol(client) : EXIT_DONE;
 	struct lines l = { .client = client, .each = each, .ctx = ctx };
-	enum exit_code code;
+	struct client_tries tries;
 	CURLcode sent;
 
+	if (code)
+		return code;
+	tries = client_tries_begin(client, body.ptr ? CALL_LINES : CALL_READS);
 	clock_init_system(&l.clock);
 	do
 		sent = transfer_lines(&l, path, body);

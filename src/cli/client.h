@@ -16,6 +16,9 @@
  * Calls answer with an exit code, having said on stderr what went wrong: 3 if no server
  * was reached or none answered in time, 1 if it refused, with its own words.
  * A request is repeated after a transient failure, as call_retry.h decides.
+ *
+ * An older server would ignore filters and fields that it does not know.  So its replies are
+ * discarded, and a change is sent only after a reply has shown that the server is new enough.
  */
 #pragma once
 
@@ -24,6 +27,7 @@
 
 #include "cli/call_retry.h"
 #include "cli/command.h"
+#include "cli/server_protocol.h"
 
 struct client {
 	struct invocation *in;
@@ -53,6 +57,8 @@ struct client {
 	bool has_given_up;   /* retries have run out, and no request has succeeded since */
 	bool has_had_reply;
 	bool has_met_rate_limit;
+	struct server_protocol protocol; /* by the replies so far; SERVER_TOO_OLD is final */
+	bool has_said_too_old;
 };
 
 /* Finds server and key; no call is made yet. */
@@ -89,7 +95,7 @@ struct client_request {
 	enum call_effect effect; /* ignored for a GET */
 
 	/* The status that means "there is none": the result is EXIT_DONE, without a reply or a message.
-	 * CLIENT_ANY_REFUSAL stands for a missing object, right or route, but not for a failure. */
+	 * CLIENT_ANY_REFUSAL stands for a missing object or right, but not for a failure. */
 	long absent;
 
 	/* The reply only adds a note to the output.  Any refusal means that there is none.  A failure is
@@ -124,7 +130,7 @@ enum exit_code client_wait(struct client *client, const char *path, int64_t wait
 /* GET of an object that may not exist.  After 404 the result is EXIT_DONE, and *reply is NULL. */
 enum exit_code client_find(struct client *client, const char *path, json_t **reply) MUST_CHECK;
 
-/* The same if the caller may also lack the right to read it, or the server its route. */
+/* The same if the caller may also lack the right to read it. */
 enum exit_code client_find_if_allowed(struct client *client, const char *path,
 				      json_t **reply) MUST_CHECK;
 
@@ -143,9 +149,21 @@ enum exit_code client_lines(struct client *client, const char *path, line_fn *ea
 enum exit_code client_post_lines(struct client *client, const char *path, struct slice body,
 				 line_fn *each, void *ctx);
 
-/* Sets a call up, but for its body and its answer: for streams. */
+/* Fails unless the server is new enough for a change.  It makes a request only if no reply has shown
+ * that yet.  client_send() and client_post_lines() call it themselves. */
+enum exit_code client_check_protocol(struct client *client) MUST_CHECK;
+
+/* Sets a call up, but for its body and its answer: for streams.  Any method but GET needs
+ * client_check_protocol() first. */
 struct curl_slist *client_prepare(struct client *client, const char *method, const char *path,
 				  const char *accept, const char *content_type);
+
+/* The value of a header of the last reply, or "".  It lasts until the next request. */
+const char *client_reply_header(const struct client *client, const char *name);
+
+/* Describes the transfer that has ended with `sent`.  The reply of a server that is too old counts as
+ * none, and the failure as permanent. */
+struct http_attempt client_attempt(const struct client *client, CURLcode sent);
 
 /* What to say of a finished call: transport failure, or the problem in `body`. */
 enum exit_code client_outcome(struct client *client, CURLcode code, struct slice body);

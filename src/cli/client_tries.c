@@ -7,7 +7,6 @@
 #include "base/rand.h"
 #include "cli/outcome.h"
 #include "cli/table.h"
-#include "http_client/transport.h"
 
 #define KEY_BYTES 16
 
@@ -63,7 +62,7 @@ struct curl_slist *client_tries_prepare(const struct client_tries *tries,
 static enum call_next record(struct client_tries *tries, CURLcode sent, struct slice body)
 {
 	struct client *client = tries->client;
-	const struct http_attempt http = transport_attempt(client->curl, sent);
+	const struct http_attempt http = client_attempt(client, sent);
 	CLEANUP(json) json_t *problem = NULL;
 	enum call_next next;
 	long header_bytes = 0;

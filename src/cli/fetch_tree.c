@@ -251,9 +251,6 @@ static enum fetch_result fetch_more(struct fetching *f, struct receive_retries *
 	in->mem = mem;
 	last = request(f, &refusal);
 	in->mem = outer;
-	if (f->n_blocks == 0 &&
-	    is_refused_as(buf_slice(&refusal), "invalid", "it must be car or raw"))
-		return FETCH_OLD_SERVER;
 	if (skip_refused(f, buf_slice(&refusal), mem) || f->n_blocks > before)
 		retries->made = 0;
 	else if (!receive_waits_to_retry(retries, last))

@@ -6,13 +6,12 @@
  */
 #pragma once
 
-#include "cli/save_tree.h"
+#include "cli/pin_content.h"
 #include "model/cid.h"
 
 enum fetch_result {
 	FETCH_SAVED, /* perhaps without the entries that `left_out` counts */
 	FETCH_FAILED,
-	FETCH_OLD_SERVER, /* it lacks that format; nothing was written */
 };
 
 /* Saves `root`, which is at `path`, as `dest`.  *code is the exit code, after it has printed any error. */

@@ -137,19 +137,20 @@ cli = declare_dependency(
     'offline.c',
     'offsite_source.c',
     'outcome.c',
+    'pin_content.c',
     'progress.c',
     'fetch_tree.c',
     'receive.c',
     'unpack.c',
-    'save_tree.c',
     'saved_login.c',
+    'server_protocol.c',
     'service_manager.c',
     'site_files_note.c',
     'table.c',
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)
 
-foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values', 'table', 'upload_retry', 'word_wrap', 'load/histogram']
+foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values', 'server_protocol', 'table', 'upload_retry', 'word_wrap', 'load/histogram']
   test('cli/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach

@@ -9,7 +9,6 @@
 #include "base/rand.h"
 #include "cli/table.h"
 #include "cli/unpack.h"
-#include "http_client/transport.h"
 
 #define REFUSAL_MAX  ((size_t)64 << 10)
 #define BUFFER_BYTES (256L << 10)
@@ -46,13 +45,12 @@ static size_t take_reply(char *bytes, size_t size, size_t n, void *ctx)
 /* It lets the next request of this download outlast the expiry of the credential. */
 static void keep_resume_token(struct client *client)
 {
-	struct curl_header *header;
+	const char *token = client_reply_header(client, "Pinfold-Resume");
 
-	if (curl_easy_header(client->curl, "Pinfold-Resume", 0, CURLH_HEADER, -1, &header) !=
-	    CURLHE_OK)
+	if (!*token)
 		return;
 	xfree(client->resume);
-	client->resume = xstrdup(header->value);
+	client->resume = xstrdup(token);
 }
 
 struct http_attempt receive_once(struct client *client, const char *route,
@@ -75,7 +73,7 @@ struct http_attempt receive_once(struct client *client, const char *route,
 	curl_easy_setopt(client->curl, CURLOPT_BUFFERSIZE, BUFFER_BYTES);
 	curl_easy_setopt(client->curl, CURLOPT_WRITEFUNCTION, take_reply);
 	curl_easy_setopt(client->curl, CURLOPT_WRITEDATA, &r);
-	result = transport_perform(client->curl);
+	result = client_attempt(client, curl_easy_perform(client->curl));
 	keep_resume_token(client);
 	curl_slist_free_all(headers);
 	return result;

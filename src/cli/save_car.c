@@ -17,12 +17,10 @@ struct car_file {
 	int fd;
 	bool can_restart;
 	struct car_position written;
-	struct cid first;
 	struct err failure; /* permanent, so it is not retried */
 
 	/* Of the current reply. */
 	struct car_blocks in;
-	struct car_position read;
 	struct buf out;
 	bool is_other_car; /* it does not continue what was written */
 };
@@ -36,10 +34,8 @@ static bool is_intact(const struct car_block *block)
 static struct slice advance(struct car_file *f, const struct car_block *block)
 {
 	f->out.len = 0;
-	if (f->written.n_blocks == 0) {
+	if (f->written.n_blocks == 0)
 		car_add_header(&f->out, f->root);
-		f->first = block->cid;
-	}
 	car_add_block(&f->out, &block->cid, block->data);
 	car_position_advance(&f->written, &block->cid);
 	f->receiver->bytes += f->out.len;
@@ -86,17 +82,8 @@ static bool keep_earlier(struct car_file *f)
 	return cut_after_written(f);
 }
 
-/* An earlier server ignores `after`, and starts again with the first block. */
 static bool take_block(struct car_file *f, const struct car_block *block)
 {
-	if (f->read.n_blocks == 0 && !cid_eq(&block->cid, &f->first))
-		f->read = f->written;
-	car_position_advance(&f->read, &block->cid);
-	if (f->read.n_blocks <= f->written.n_blocks) {
-		f->is_other_car = f->read.n_blocks == f->written.n_blocks &&
-				  !car_position_eq(&f->read, &f->written);
-		return !f->is_other_car;
-	}
 	if (!is_intact(block))
 		return err_set(&f->failure, ERR_CORRUPT,
 			       "the server has sent a block that does not match its CID");
@@ -131,12 +118,10 @@ static struct http_attempt request(struct car_file *f, const char *route, struct
 		route = arena_printf(client->in->mem, "%s&after=%s", route,
 				     car_position_text(&f->written, client->in->mem));
 	car_blocks_free(&f->in);
-	f->read = (struct car_position){ 0 };
-	f->is_other_car = false;
 	refusal->len = 0;
 	last = receive_once(client, route, (struct receive_taker){ .take = take_bytes, .ctx = f },
 			    refusal);
-	f->is_other_car |= refusal->len > 0 &&
+	f->is_other_car = refusal->len > 0 &&
 			   memmem(refusal->ptr, refusal->len, "after: ", strlen("after: "));
 	if (last.code == CURLE_OK && car_blocks_has_rest(&f->in))
 		last.code = CURLE_PARTIAL_FILE;

@@ -1,6 +1,6 @@
 #include "cli/site_files_note.h"
 
-#include "cli/save_tree.h"
+#include "cli/pin_content.h"
 #include "cli/table.h"
 
 #define NAMES_MAX 20 /* of each kind */

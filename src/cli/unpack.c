@@ -13,7 +13,8 @@
 #define TAG_LEN  8
 #define NO_LINKS (O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
 
-bool rename_to_new(int dir_fd, const char *from, const char *to)
+/* Renames an entry of a directory, unless the new name exists.  It sets errno. */
+static bool rename_to_new(int dir_fd, const char *from, const char *to)
 {
 	if (renameat2(dir_fd, from, dir_fd, to, RENAME_NOREPLACE) == 0)
 		return true;

@@ -60,8 +60,5 @@ bool unpack_drop(struct unpack *u, const struct walk_step *step, struct err *err
 /* Gives the result its name, after the walk has ended. */
 bool unpack_finish(struct unpack *u, struct err *err) MUST_CHECK;
 
-/* Renames an entry of a directory, unless the new name exists.  It sets errno. */
-bool rename_to_new(int dir_fd, const char *from, const char *to);
-
 /* Writes all bytes at the file's position.  It sets errno. */
 bool write_fully(int fd, struct slice bytes);

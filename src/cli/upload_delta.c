@@ -36,7 +36,6 @@ struct comparing {
 	struct car_blocks car;
 	uint64_t all_bytes, n_small_reads;
 	bool has_root;
-	bool takes_lists; /* the server does; one of 0.5.0 takes one position */
 };
 
 static void mark_held(void *ctx, const struct cid *cid)
@@ -150,7 +149,7 @@ static uint64_t small_reads_left(const struct comparing *c)
 
 static bool has_room(const struct comparing *c, const struct buf *positions)
 {
-	if (c->batch_end == c->n || positions->len > (c->takes_lists ? ROUTE_BYTES : 0))
+	if (c->batch_end == c->n || positions->len > ROUTE_BYTES)
 		return false;
 	return depth_of(&c->queue[c->batch_end]) == depth_of(&c->queue[c->next]);
 }
@@ -199,10 +198,6 @@ static bool compare_batch(struct comparing *c)
 	do
 		last = request_batch(c);
 	while (c->next < c->batch_end && receive_waits_to_retry(&retries, last));
-	if (last.status == 400 && c->takes_lists) {
-		c->takes_lists = false;
-		return true;
-	}
 	c->next = c->batch_end;
 	return last.status == 200 || last.status == 403 || last.status == 409;
 }
@@ -227,9 +222,7 @@ bool upload_delta_find(struct upload_delta *out, struct local_dag *dag, struct c
 		       const char *id)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct comparing c = {
-		.delta = out, .client = client, .mem = mem, .id = id, .takes_lists = true
-	};
+	struct comparing c = { .delta = out, .client = client, .mem = mem, .id = id };
 
 	*out = (struct upload_delta){ .dag = dag,
 				      .new_files = dag->files->n_files,

@@ -3,8 +3,6 @@
 enum upload_next upload_retry_decide(struct upload_history *history,
 				     const struct call_attempt *last)
 {
-	if (call_key_is_unsupported(last))
-		return history->may_be_pinned ? UPLOAD_ENDS : UPLOAD_AGAIN_WITHOUT_KEY;
 	history->made++;
 	history->may_be_pinned |= call_outcome_is_unknown(last);
 	if (history->may_be_pinned && !last->has_key)

@@ -8,11 +8,7 @@ struct upload_history { /* zeroed at first */
 	bool may_be_pinned; /* the outcome of some attempt is unknown */
 };
 
-enum upload_next {
-	UPLOAD_ENDS,
-	UPLOAD_AGAIN,
-	UPLOAD_AGAIN_WITHOUT_KEY /* the server is of an earlier release */
-};
+enum upload_next { UPLOAD_ENDS, UPLOAD_AGAIN };
 
 /* Adds an attempt to the history, and decides what follows it. */
 enum upload_next upload_retry_decide(struct upload_history *history,

@@ -49,25 +49,10 @@ static void an_unknown_outcome_is_repeated_only_with_a_key(void **state UNUSED)
 	}
 }
 
-static void the_key_is_not_given_up_after_an_unknown_outcome(void **state UNUSED)
-{
-	const struct call_attempt old = { .http.status = 400,
-					  .code = "invalid",
-					  .detail = "uploads do not support Idempotency-Key",
-					  .has_key = true };
-
-	assert_int_equal(upload_retry_decide(&(struct upload_history){ 0 }, &old),
-			 UPLOAD_AGAIN_WITHOUT_KEY);
-	assert_int_equal(upload_retry_decide(&(struct upload_history){ .may_be_pinned = true },
-					     &old),
-			 UPLOAD_ENDS);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_unknown_outcome_is_repeated_only_with_a_key),
-		cmocka_unit_test(the_key_is_not_given_up_after_an_unknown_outcome),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,7 +6,6 @@
 #include "base/rand.h"
 #include "cli/progress.h"
 #include "cli/table.h"
-#include "http_client/transport.h"
 
 #define REPLY_MAX ((size_t)64 << 20)
 #define STALL_S   600L
@@ -88,7 +87,7 @@ static struct http_attempt perform(struct transfer *t, const char *target, const
 	curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
 	curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, show_progress);
 	curl_easy_setopt(curl, CURLOPT_XFERINFODATA, t);
-	attempt = transport_perform(curl);
+	attempt = client_attempt(client, curl_easy_perform(curl));
 	curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 1L);
 	curl_easy_setopt(curl, CURLOPT_HTTPHEADER, NULL);
 	curl_slist_free_all(headers);
@@ -150,23 +149,22 @@ static bool wait_to_retry(struct upload_send *s, struct rand *rand)
 bool upload_send(struct upload_send *s, const char *target, const struct upload_source *body,
 		 struct err *err)
 {
-	const char *key = NULL;
+	const char *key = body->one_time ? NULL : client_new_key(s->client);
 	struct rand rand;
 
 	rand_init_system(&rand);
-	if (!body->one_time && !s->session->refuses_keys)
-		key = client_new_key(s->client);
 	s->history.made = 0;
-	while (attempt(s, target, body, key, err)) {
-		const enum upload_next next = upload_retry_decide(&s->history, &s->last);
-
-		if (next == UPLOAD_AGAIN_WITHOUT_KEY) {
-			s->session->refuses_keys = true;
-			key = NULL;
-		} else if (next == UPLOAD_ENDS || body->one_time || !wait_to_retry(s, &rand)) {
-			return true;
-		}
+	if (s->client->protocol.verdict ==
+	    SERVER_TOO_OLD) { /* one of several behind a load balancer */
+		s->last = (struct call_attempt){ .http = client_attempt(s->client, CURLE_OK),
+						 .code = "",
+						 .detail = "" };
+		return true;
 	}
+	while (attempt(s, target, body, key, err))
+		if (upload_retry_decide(&s->history, &s->last) == UPLOAD_ENDS || body->one_time ||
+		    !wait_to_retry(s, &rand))
+			return true;
 	return false;
 }
 

@@ -10,8 +10,7 @@
 
 struct upload_session { /* of all uploads of a command */
 	struct upload_order order;
-	atomic_bool refuses_keys; /* the server is of an earlier release */
-	atomic_bool is_stopped;   /* no further attempt is to start */
+	atomic_bool is_stopped; /* no further attempt is to start */
 };
 
 struct upload_send {
@@ -27,7 +26,8 @@ struct upload_send {
 	uint64_t sent; /* bytes of the last attempt */
 };
 
-/* Posts the body to `target` under a new idempotency key.  It fails only if the body cannot be read. */
+/* Posts the body to `target` under a new idempotency key.  It fails only if the body cannot be read.
+ * The caller has called client_check_protocol(). */
 bool upload_send(struct upload_send *s, const char *target, const struct upload_source *body,
 		 struct err *err) MUST_CHECK;
 

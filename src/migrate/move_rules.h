@@ -10,7 +10,7 @@
 #include "store/document_kinds.h"
 #include "store/rows.h"
 
-/* From 2 on, a whole move carries kept content, links and the folder of the off-site copy.  0.5.0 names none. */
+/* The version of what a move carries.  The command line and the server must have the same. */
 #define MOVE_PROTOCOL 2
 
 enum move_step {

@@ -177,8 +177,8 @@ static const char *shared_query(const struct adding *a, json_t *options)
 	return (const char *)arena_copy(in->mem, buf_slice(&query)).ptr;
 }
 
-/* An earlier server has no such route.  Any other refusal is repeated for the upload itself. */
-static enum exit_code ask_for_settings(struct adding *a)
+/* Reads the import settings, whose refusal the upload itself would report, and checks the protocol. */
+static enum exit_code prepare_uploads(struct adding *a)
 {
 	CLEANUP(json) json_t *reply = NULL;
 	enum exit_code code = EXIT_DONE;
@@ -189,7 +189,7 @@ static enum exit_code ask_for_settings(struct adding *a)
 			arena_printf(a->in->mem, "/v1/add/settings?format=unixfs%s", a->query),
 			&reply);
 	a->builds = import_build_options(json_object_get(reply, "import"), "", &a->build);
-	return code;
+	return code ? code : client_check_protocol(a->client);
 }
 
 /* ---- one upload ---- */
@@ -281,8 +281,7 @@ static bool send_new_blocks(struct adding *a, struct upload *u)
 		ok = upload_send(&u->send, target, &body, &ignored);
 	}
 	map_free(&dag.blocks);
-	if (!ok ||
-	    last->http.status == 400) /* a file has changed, or an earlier server has answered */
+	if (!ok || last->http.status == 400) /* a file has changed */
 		return false;
 	if (strcmp(last->code, "conflict") != 0)
 		return true;
@@ -583,7 +582,7 @@ enum exit_code add_version(struct client *client, struct version_upload *version
 	a.version = version;
 	a.replaced = version->previous;
 	a.query = shared_query(&a, version->options);
-	code = ask_for_settings(&a);
+	code = prepare_uploads(&a);
 	if (code)
 		return code;
 	code = upload_each(&a, 1);
@@ -617,7 +616,7 @@ enum exit_code cmd_add(struct invocation *in)
 	const bool is_new = owner_is_new(&client, client.owner);
 
 	a.query = shared_query(&a, options);
-	code = ask_for_settings(&a);
+	code = prepare_uploads(&a);
 	if (code)
 		return code;
 	code = upload_each(&a, together);

@@ -33,9 +33,8 @@ struct transfer {
 	struct progress progress;
 	uint64_t bytes, total;
 	struct buf refusal;
-	struct err err;       /* of the receiver or of stdout */
-	enum exit_code code;  /* of a failure that the client has reported */
-	bool server_is_older; /* it has no route for the stream */
+	struct err err;      /* of the receiver or of stdout */
+	enum exit_code code; /* of a failure that the client has reported */
 };
 
 static void transfer_close_at_scope_end(struct transfer *t)
@@ -118,12 +117,6 @@ static bool download(struct transfer *t, struct err *err)
 	*err = t->err;
 	if (t->err.code)
 		return false;
-	t->server_is_older = reply_status(t) == 405;
-	if (t->server_is_older)
-		return err_set(
-			err, ERR_INVALID,
-			"this release of the server cannot send a backup; run `pinfold store "
-			"backup DIR` on its machine");
 	t->code = client_outcome(&t->client, sent, buf_slice(&t->refusal));
 	return t->code == EXIT_DONE || err_set(err, ERR_UNAVAILABLE, "the download failed");
 }
@@ -180,23 +173,6 @@ static bool stream_backup(struct transfer *t, struct arena *mem, struct err *err
 	}
 	scratch_dir_remove(&scratch);
 	return ok || scratch_dir_explain(err);
-}
-
-/* It writes the directory itself, perhaps into a private /tmp or a container. */
-static bool ask_older_server(struct transfer *t, const char *dir, struct err *err)
-{
-	const char *absolute = dir_absolute(dir, t->client.in->mem);
-	CLEANUP(json) json_t *body = json_pack("{so}", "dir", argument_json(absolute));
-
-	t->code = client_post(&t->client, CALL_ONCE, "/v1/store/backup", body, NULL);
-	if (t->code)
-		return err_set(err, ERR_UNAVAILABLE, "the backup failed");
-	if (access(dir, F_OK) != 0)
-		return err_set(err, ERR_INVALID,
-			       "the server wrote %s where this process cannot see it; choose a "
-			       "directory that both share, such as one in the data directory",
-			       dir);
-	return check_new_backup(dir, err);
 }
 
 /* Is it the usual directory, while the server was told to have none?  What lies there is from before. */
@@ -371,8 +347,6 @@ enum exit_code cmd_store_backup(struct invocation *in)
 	ok = t.to_stdout ? stream_backup(&t, in->mem, &err)
 			 : (!keep || offline_make_parent(target, &err)) &&
 				   build_dir(target, receive_backup, &t, check_new_backup, &err);
-	if (t.server_is_older && t.client.local && !t.to_stdout)
-		ok = ask_older_server(&t, target, &err);
 	if (!ok)
 		return t.code ? t.code : offline_failed(&err);
 	if (t.offline.store)

@@ -63,15 +63,21 @@ static enum exit_code write_out(struct source *s)
 			     "to stdout");
 }
 
+static bool source_root(const struct source *s, struct cid *root)
+{
+	struct err err;
+
+	if (cid_parse(slice_str(member(s->client.in->mem, s->stat, "cid", "")), root, NULL, &err))
+		return true;
+	(void)fprintf(stderr, "pinfold: bad reply from %s: %s\n", s->client.base, err.text);
+	return false;
+}
+
 static enum exit_code get_car(struct saving *saving, const struct source *s, const char *dest)
 {
 	struct cid root;
-	struct err err;
 
-	if (cid_parse(slice_str(member(s->client.in->mem, s->stat, "cid", "")), &root, NULL, &err))
-		return save_car(saving, s->path, &root, dest);
-	(void)fprintf(stderr, "pinfold: bad reply from %s: %s\n", s->client.base, err.text);
-	return EXIT_FAILED;
+	return source_root(s, &root) ? save_car(saving, s->path, &root, dest) : EXIT_FAILED;
 }
 
 enum exit_code cmd_cat(struct invocation *in)
@@ -108,22 +114,21 @@ static void report_saved(struct saving *saving, const char *dest)
 static enum exit_code save(struct saving *saving, const struct source *s, const char *type,
 			   const char *dest, bool *saved)
 {
-	const struct slice text = slice_str(member(s->client.in->mem, s->stat, "cid", ""));
-	const bool is_unixfs = strcmp(type, "car") != 0 && strcmp(type, "block") != 0;
-	enum fetch_result result = FETCH_OLD_SERVER;
-	enum exit_code code = EXIT_DONE;
-	struct err ignored;
+	enum exit_code code = EXIT_FAILED;
 	struct cid root;
 
-	if (is_unixfs && cid_parse(text, &root, NULL, &ignored))
-		result = fetch_tree(saving, s->path, &root, dest, &code);
-	if (result != FETCH_OLD_SERVER) {
-		*saved = result == FETCH_SAVED;
-		return code;
+	*saved = false;
+	if (strcmp(type, "car") == 0) {
+		code = get_car(saving, s, dest);
+		*saved = code == EXIT_DONE;
+	} else if (strcmp(type, "block") == 0) {
+		(void)fprintf(stderr,
+			      "pinfold: cannot save %s: it is not a UnixFS file or directory. Use "
+			      "--car to get the DAG.\n",
+			      text_cleaned(dest, s->client.in->mem));
+	} else if (source_root(s, &root)) {
+		*saved = fetch_tree(saving, s->path, &root, dest, &code) == FETCH_SAVED;
 	}
-	code = strcmp(type, "car") == 0 ? get_car(saving, s, dest)
-					: save_tree(saving, s->path, type, dest);
-	*saved = code == EXIT_DONE;
 	return code;
 }
 

@@ -177,10 +177,6 @@ static enum exit_code print_page(struct invocation *in)
 			       &page);
 	if (code)
 		return code;
-	if (!slice_starts_with(buf_slice(&page), "<")) {
-		fputs("pinfold: this server is too old to render an invoice; upgrade it\n", stderr);
-		return EXIT_FAILED;
-	}
 	printf("%.*s", SLICE_FMT(buf_slice(&page)));
 	return EXIT_DONE;
 }

@@ -41,7 +41,7 @@ static enum exit_code link_to_upload(struct invocation *in)
 	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
 
 	if (!code)
-		code = pin_changes(in, pin);
+		code = pin_body(in, pin);
 	json_object_del(pin, "ttl"); /* --ttl is that of the link */
 	if (!code)
 		code = client_open(in, &client);

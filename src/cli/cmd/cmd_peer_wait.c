@@ -163,14 +163,6 @@ static enum exit_code print_verification(struct client *client, const char *name
 		       node_word(), name, member_size(client->in->mem, deep, "bytes"),
 		       printed_count(count(deep, "intact"), "copy|copies").text,
 		       count(deep, "damaged"), count(deep, "repaired"), count(deep, "skipped"));
-	if (done && !deep && is_given(client->in, "deep")) {
-		(void)fprintf(
-			stderr,
-			"pinfold: node %s: No blocks were read, because the server is too old "
-			"for --deep.\n",
-			name);
-		return EXIT_FAILED;
-	}
 	if (done && count(deep, "still_damaged") > 0) {
 		(void)fprintf(stderr,
 			      "pinfold: node %s: %s not repaired yet. The repair is retried; see "
@@ -298,8 +290,7 @@ static enum exit_code await_collection(struct client *client, const char *name,
 	(void)fprintf(stderr, "pinfold: %s\n",
 		      mono_us() >= until_us
 			      ? "Timed out. The collection continues in the background."
-			      : "The collection has no result: its worker has restarted, or the "
-				"server is of an earlier release.");
+			      : "The collection has no result: its worker has restarted.");
 	return EXIT_FAILED;
 }
 

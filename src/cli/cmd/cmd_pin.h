@@ -6,11 +6,8 @@
 #include "cli/command.h"
 #include "cli/table.h"
 
-/* The options of pin add and pin update as members of a PinCreate or PinPatch. */
+/* Adds the pin options that were given to `body`, a PinCreate or PinPatch. */
 enum exit_code pin_body(const struct invocation *in, json_t *body);
-
-/* Adds the pin options that were given to `body`, a PinPatch. */
-enum exit_code pin_changes(const struct invocation *in, json_t *body);
 
 /* Moves the URLs among the origins of a request to their own member. */
 void pin_separate_urls(json_t *body);

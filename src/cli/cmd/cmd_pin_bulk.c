@@ -87,16 +87,17 @@ static void on_refused(void *ctx, uint64_t line, const char *why)
 	take_result(b, result);
 }
 
-/* A line's own expiry, in either spelling, overrides that of the options. */
+/* A line's own expiry or gateway setting, in either spelling, overrides that of the options. */
 static void add_defaults(json_t *entry, const json_t *defaults)
 {
 	bool ttl = json_object_get(entry, "ttl"), expires = json_object_get(entry, "expires");
-	json_t *gateway = json_object_get(json_object_get(defaults, "meta"), PIN_META_GATEWAY);
-	json_t *meta = json_object_get(entry, "meta");
+	const bool has_gateway = json_object_get(entry, "gateway");
+	const bool has_gateway_in_meta =
+		json_object_get(json_object_get(entry, "meta"), PIN_META_GATEWAY);
 
-	if (gateway && meta && !json_object_get(meta, PIN_META_GATEWAY))
-		json_object_set(meta, PIN_META_GATEWAY, gateway);
 	json_object_update_missing(entry, (json_t *)defaults);
+	if (has_gateway_in_meta && !has_gateway)
+		json_object_del(entry, "gateway");
 	if (ttl != expires)
 		json_object_del(entry, ttl ? "expires" : "ttl");
 }
@@ -429,16 +430,21 @@ static enum exit_code stream(struct invocation *in, enum list_use use, const jso
 	enum exit_code code = client_open(in, &b.client);
 	struct stat st;
 
-	if (code)
+	if (!code)
+		code = client_check_protocol(&b.client);
+	if (code) {
+		client_close(&b.client);
 		return code;
+	}
 	if (use == LIST_PIN_ADD && owner_is_new(&b.client, b.client.owner))
 		fprintf(stderr, "Owner %s is new, and its first pin creates it.\n",
 			text_cleaned(b.client.owner, in->mem));
-	b.reader = list_reader_new(use,
-				   &(struct list_handler){ .ctx = &b,
-							   .entry = on_entry,
-							   .refused = on_refused,
-							   .takes_roots = is_given(in, "roots"), .encoding = given(in, "encoding") });
+	b.reader =
+		list_reader_new(use, &(struct list_handler){ .ctx = &b,
+							     .entry = on_entry,
+							     .refused = on_refused,
+							     .takes_roots = is_given(in, "roots"),
+							     .encoding = given(in, "encoding") });
 	if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode))
 		b.total_bytes = (uint64_t)st.st_size;
 	if (isatty(STDIN_FILENO))

@@ -88,10 +88,8 @@ enum exit_code pin_pages_at(struct client *client, const char *path, const char 
 						    PAGE_MAX, query) };
 	enum exit_code code = EXIT_DONE;
 
-	while (!code && pages_next(&pages)) {
-		kept_check_support(query, pages.page);
+	while (!code && pages_next(&pages))
 		code = each(ctx, kept_with_pins(pages.page));
-	}
 	return code ? code : pages.code;
 }
 
@@ -117,12 +115,6 @@ static enum exit_code list_pages(struct client *client, size_t left, uint64_t *u
 		if (code)
 			return code;
 		n = json_array_size(pins);
-		/* An older server ignores the filter. */
-		if (n > 0 && is_given(in, "lost") &&
-		    !json_object_get(json_array_get(pins, 0), "lost")) {
-			(void)fputs("pinfold: The server is too old for --lost.\n", stderr);
-			return EXIT_FAILED;
-		}
 		shown += n;
 		if (shown == 0 && pages.has_ended)
 			say_empty(client,

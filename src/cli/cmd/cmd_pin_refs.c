@@ -9,7 +9,7 @@
 #include "cli/cmd/pin_ref.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
-#include "cli/save_tree.h"
+#include "cli/pin_content.h"
 #include "model/cid.h"
 #include "model/cid_ref.h"
 #include "model/pin_settings.h"
@@ -225,7 +225,7 @@ static enum exit_code read_settings(struct search *s, json_t *body)
 		json_object_set(body, setting->name, json_object_get(pin, setting->name));
 	}
 	json_object_set(body, "origin_urls", json_object_get(pin, "origin_urls"));
-	return code ? code : pin_changes(s->client->in, body);
+	return code ? code : pin_body(s->client->in, body);
 }
 
 static enum exit_code list_roots(struct search *s, json_t *rows, uint64_t *n_unpinned)

@@ -85,7 +85,7 @@ static enum exit_code replace_cid(struct invocation *in, json_t *body)
 enum exit_code cmd_pin_update(struct invocation *in)
 {
 	CLEANUP(json) json_t *body = json_object();
-	enum exit_code code = pin_changes(in, body);
+	enum exit_code code = pin_body(in, body);
 
 	if (code)
 		return code;

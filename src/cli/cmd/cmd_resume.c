@@ -140,8 +140,7 @@ enum exit_code cmd_resume(struct invocation *in)
 	if (code)
 		return code;
 	if (!json_object_get(status, "clock_in_doubt")) {
-		(void)fputs("pinfold: This needs an operator's key, and a server that is not older "
-			    "than this program.\n",
+		(void)fputs("pinfold: This needs an operator's key.\n",
 			    stderr);
 		return EXIT_FAILED;
 	}

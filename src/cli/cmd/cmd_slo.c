@@ -109,8 +109,8 @@ static void print_report(struct arena *mem, const json_t *report)
 		       servers > 1 ? "oldest server" : "server", covered / 60, covered % 60);
 	table_print(table);
 	if (json_is_false(json_object_get(report, "complete")))
-		printf("\nThese figures are incomplete: a server did not answer or runs an older "
-		       "release. See `pinfold status`.\n");
+		printf("\nThese figures are incomplete: a server did not answer. See `pinfold "
+		       "status`.\n");
 	if (too_few)
 		printf("\nA latency objective needs at least %d observations. An availability "
 		       "objective "

@@ -33,20 +33,6 @@ static void print_usage(struct arena *mem, const json_t *usage)
 		printf("  %-10s %s\n", "max size", member_size(mem, usage, "max_bytes"));
 }
 
-/* For a server that has no attention list. */
-static void print_down(struct arena *mem, const json_t *peers)
-{
-	const json_t *peer;
-	size_t i;
-
-	json_array_foreach(peers, i, peer)
-		printf("%s%s %s is down, last seen %s%s%s\n", i ? "" : "\n", node_word(),
-		       text_cleaned(member(mem, peer, "name", member(mem, peer, "id", "?")), mem),
-		       member_when(mem, peer, "last_seen"),
-		       json_object_get(peer, "down_reason") ? ": " : "",
-		       text_cleaned(member(mem, peer, "down_reason", ""), mem));
-}
-
 static void print_held_back(json_int_t n)
 {
 	if (n > 0)
@@ -92,22 +78,11 @@ static void print_sweep(struct arena *mem, const json_t *sweep)
 	putchar('\n');
 }
 
-/* *out stays NULL if the server has no such list. */
-static enum exit_code read_attention(struct client *client, const json_t *status, json_t **out)
-{
-	if (json_object_get(status, "attention_url"))
-		return client_call(client, "GET", "/v1/attention", NULL, out);
-	(void)fputs("warning: The server is too old to say what needs attention. Run `pinfold "
-		    "status` of its own release.\n",
-		    stderr);
-	return EXIT_DONE;
-}
-
 static bool fails_check(const struct invocation *in, const json_t *attention)
 {
 	if (!is_given(in, "check") && !is_given(in, "strict"))
 		return false;
-	if (!attention || attention_has(attention, "critical"))
+	if (attention_has(attention, "critical"))
 		return true;
 	return is_given(in, "strict") && attention_has(attention, "warning");
 }
@@ -135,7 +110,7 @@ enum exit_code cmd_status(struct invocation *in)
 	if (!code)
 		code = client_call(&client, "GET", "/v1/usage", NULL, &usage);
 	if (!code)
-		code = read_attention(&client, status, &attention);
+		code = client_call(&client, "GET", "/v1/attention", NULL, &attention);
 	if (code)
 		return code;
 	say_if_unknown_owner(&client, client.owner);
@@ -153,17 +128,12 @@ enum exit_code cmd_status(struct invocation *in)
 		print_json(status);
 		return code;
 	}
-	if (attention)
-		print_attention(in->mem, attention);
+	print_attention(in->mem, attention);
 	print_summary(in->mem, summary);
 	printf("%-12s %s\n", "server", client.base);
 	print_object(&client, status, columns, ARRAY_LEN(columns));
 	print_sweep(in->mem, json_object_get(status, "sweep"));
 	print_servers(in->mem, json_object_get(status, "servers"));
-	if (!attention) {
-		print_down(in->mem, json_object_get(status, "down_peers"));
-		print_held_back(held_back_beside_entries(status));
-	}
 	print_risks(risks);
 	print_usage(in->mem, usage);
 	return code;

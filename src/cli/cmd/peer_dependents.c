@@ -64,7 +64,7 @@ enum exit_code print_last_copies(struct client *client, const char *peer, bool l
 			(void)fprintf(
 				stderr,
 				"pinfold: The last copies of node %s cannot be listed: the node is "
-				"unknown, or the server is too old or does not answer.\n",
+				"unknown, or the server does not answer.\n",
 				peer);
 			return EXIT_FAILED;
 		}

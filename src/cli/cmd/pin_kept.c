@@ -22,16 +22,6 @@ json_t *kept_with_pins(json_t *page)
 	return pins;
 }
 
-void kept_check_support(const char *query, const json_t *page)
-{
-	if (!strstr(query, "&with_kept=") || json_object_get(page, "next"))
-		return;
-	if (!json_object_get(page, "kept"))
-		(void)fputs("pinfold: warning: The server is too old to find replaced content that "
-			    "is still kept.\n",
-			    stderr);
-}
-
 void kept_say_released(const json_t *pin)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();

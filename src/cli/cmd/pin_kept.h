@@ -10,9 +10,6 @@ const char *kept_query(const struct invocation *in);
  * because it may have the CID of its own pin, and is gone once that pin is removed. */
 json_t *kept_with_pins(json_t *page);
 
-/* Warns if `query` has asked for kept content, and the last page shows that the server cannot list it. */
-void kept_check_support(const char *query, const json_t *page);
-
 /* Says on stderr which content of another CID goes with this pin, if the row names any. */
 void kept_say_released(const json_t *pin);
 

@@ -43,7 +43,7 @@ void pin_separate_urls(json_t *body)
 		json_object_set(body, ORIGIN_URLS, urls);
 }
 
-enum exit_code pin_changes(const struct invocation *in, json_t *body)
+enum exit_code pin_body(const struct invocation *in, json_t *body)
 {
 	FOR_EACH_SETTING (s, SETTINGS_ALL) {
 		const struct ask_member member = member_of(s, in->mem);
@@ -54,19 +54,4 @@ enum exit_code pin_changes(const struct invocation *in, json_t *body)
 	}
 	pin_separate_urls(body);
 	return ask_build(in, other_members, ARRAY_LEN(other_members), body);
-}
-
-/* A new pin has its gateway setting in the metadata, which servers of earlier releases accept too. */
-enum exit_code pin_body(const struct invocation *in, json_t *body)
-{
-	enum exit_code code = pin_changes(in, body);
-
-	if (code || !is_given(in, "gateway") || is_given(in, "replace"))
-		return code;
-	json_object_del(body, "gateway");
-	if (!json_object_get(body, "meta"))
-		json_object_set_new(body, "meta", json_object());
-	json_object_set_new(json_object_get(body, "meta"), PIN_META_GATEWAY,
-			    json_string(given(in, "gateway")));
-	return EXIT_DONE;
 }

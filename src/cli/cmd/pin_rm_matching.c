@@ -231,29 +231,24 @@ static void drop_spared(struct removal *r, json_t *pins)
 	}
 }
 
-static enum exit_code keep_redundant(json_t *entries)
+static void keep_redundant(json_t *entries)
 {
 	for (size_t i = json_array_size(entries); i-- > 0;) {
 		const json_t *notes = json_object_get(json_array_get(entries, i), "entry");
 
-		if (!notes) {
-			(void)fputs("pinfold: The server is too old for --redundant.\n", stderr);
-			return EXIT_FAILED;
-		}
 		if (!json_is_true(json_object_get(notes, "redundant")))
 			json_array_remove(entries, i);
 	}
-	return EXIT_DONE;
 }
 
 static enum exit_code take_page(void *ctx, json_t *pins)
 {
 	struct removal *r = ctx;
-	enum exit_code code =
-		is_given(r->client.in, "redundant") ? keep_redundant(pins) : EXIT_DONE;
+	enum exit_code code;
 
-	if (!code)
-		code = pin_keep_containing(&r->client, pins, &r->unsearched);
+	if (is_given(r->client.in, "redundant"))
+		keep_redundant(pins);
+	code = pin_keep_containing(&r->client, pins, &r->unsearched);
 	if (code)
 		return code;
 	if (spares_content(r->client.in))

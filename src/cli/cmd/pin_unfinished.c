@@ -26,7 +26,7 @@ const char *unfinished_lines(const json_t *pin, struct arena *mem)
 	return lines;
 }
 
-/* A complete search is exact and current.  The worker's count is neither, and an old worker has none. */
+/* A complete search is exact and current.  The worker's count is neither. */
 static void print_amounts(const json_t *unfinished, const json_t *report, struct arena *mem)
 {
 	const double found = number(report, "found_bytes");

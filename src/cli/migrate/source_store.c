@@ -385,7 +385,7 @@ static enum exit_code add_requests(struct source *s, const struct cid_view *view
 
 		if (!requests[i].wanted)
 			continue;
-		if (r->life == REQUEST_REPLACED && s->move.carries_all) {
+		if (r->life == REQUEST_REPLACED && s->move.move.whole) {
 			defer_replaced(s, r->create);
 			continue;
 		}

@@ -203,7 +203,7 @@ enum exit_code store_move_documents(struct store_move *s, enum move_step step)
 			  { s, TABLE_DOCUMENTS, false, false, on_held } };
 	enum exit_code code = each_source_row(s, TABLE_DOCUMENTS, on_document, &p);
 
-	if (!code && s->carries_all && !s->stale)
+	if (!code && s->move.whole && !s->stale)
 		code = add_link_keys(&p);
 	if (!code && step == STEP_ROLES && takes_all_pins(s))
 		code = acknowledge_source(&p);
@@ -257,7 +257,9 @@ void store_move_report_left(struct store_move *s)
 	struct arena *mem = s->m->in->mem;
 	const char *rest = "";
 
-	if (s->folder.name && !s->carries_all)
+	if (s->move.whole)
+		return;
+	if (s->folder.name)
 		migration_warns(
 			s->m, "off-site copy",
 			arena_printf(mem,
@@ -265,8 +267,6 @@ void store_move_report_left(struct store_move *s)
 				     "writes the content again; delete that folder when "
 				     "`pinfold offsite sync` has succeeded",
 				     s->folder.name));
-	if (s->move.whole)
-		return;
 	if (s->left[DOCUMENT_INVOICE] > 0)
 		migration_differs(
 			s->m, arena_printf(mem, "%" PRIu64 " invoices", s->left[DOCUMENT_INVOICE]),

@@ -26,8 +26,9 @@ static enum exit_code tell_source(struct store_move *s, enum move_stage stage,
 				 m->mode == MIGRATION_IMPORT, "pause_billing",
 				 doubt == DOUBT_BILLING, "restored", doubt == DOUBT_RESTORED);
 	enum exit_code code;
+	json_int_t protocol;
 
-	if (s->carries_all && s->folder.name) {
+	if (s->move.whole && s->folder.name) {
 		json_object_set_new(body, "offsite", json_object());
 		fields_write(&(struct field_context){ 0 }, offsite_folder_fields, &s->folder,
 			     json_object_get(body, "offsite"));
@@ -38,9 +39,14 @@ static enum exit_code tell_source(struct store_move *s, enum move_stage stage,
 	s->move = (struct move){ json_is_true(json_object_get(reply, "whole")),
 				 json_integer_value(json_object_get(reply, "stage")),
 				 json_integer_value(json_object_get(reply, "started_us")) };
-	s->carries_all = s->move.whole &&
-			 json_integer_value(json_object_get(reply, "protocol")) >= MOVE_PROTOCOL;
-	return EXIT_DONE;
+	protocol = json_integer_value(json_object_get(reply, "protocol"));
+	if (protocol == MOVE_PROTOCOL)
+		return EXIT_DONE;
+	fprintf(stderr,
+		"pinfold: The server moves stores with protocol %lld, and this program with "
+		"protocol %d. Use the pinfold program of the server's release.\n",
+		protocol, MOVE_PROTOCOL);
+	return EXIT_FAILED;
 }
 
 /* The original of a backup may still run, and so may the servers of a cluster store.  The target must not take their mark
@@ -72,7 +78,6 @@ enum exit_code store_move_open(struct store_move *s)
 {
 	enum exit_code code;
 	struct err err;
-	long status;
 
 	s->held_owners = json_object();
 	s->held_subjects = json_object();
@@ -83,12 +88,6 @@ enum exit_code store_move_open(struct store_move *s)
 	code = store_history_fingerprint(s, &s->history);
 	if (!code)
 		code = tell_source(s, STAGE_BEGUN, DOUBT_NONE);
-	if (code &&
-	    curl_easy_getinfo(s->m->client.curl, CURLINFO_RESPONSE_CODE, &status) == CURLE_OK &&
-	    status == 404)
-		fputs("pinfold: This server is too old to take over a store with its policies and "
-		      "billing. Upgrade it first.\n",
-		      stderr);
 	if (!code && s->move.stage == STAGE_VERIFIED && s->m->mode == MIGRATION_IMPORT) {
 		fputs("This store has already moved. It is only compared, so that nothing comes "
 		      "back that was removed since.\n",

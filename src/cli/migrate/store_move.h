@@ -21,7 +21,6 @@ struct store_move {
 	size_t n_peers;
 
 	struct move move;
-	bool carries_all;             /* it is whole, and the server speaks MOVE_PROTOCOL */
 	struct offsite_folder folder; /* of the source; its name is NULL without an off-site copy */
 	uint64_t history;             /* see struct move_source */
 	struct keys *keys;

@@ -1,3 +1,4 @@
+#include "base/protocol_number.h"
 #include "role/api/api.h"
 
 #include <assert.h>
@@ -201,8 +202,12 @@ static enum api_shape shape_of(const struct api_listener *l, struct slice path)
 
 /* ---- before the handler ----------------------------------------------------------------- */
 
+#define QUOTED(token)      #token
+#define NUMBER_TEXT(macro) QUOTED(macro)
+
 /* Any origin may ask, but never with the console's cookie: see console/console.h. */
-static const char cors[] =
+static const char main_headers[] =
+	"Pinfold-Protocol: " NUMBER_TEXT(PINFOLD_PROTOCOL) "\r\n"
 	"Access-Control-Allow-Origin: *\r\n"
 	"Access-Control-Expose-Headers: Retry-After, X-RateLimit-Limit, X-RateLimit-Remaining, "
 	"X-RateLimit-Reset, Link, ETag, Idempotency-Replayed\r\n";
@@ -466,7 +471,7 @@ void api_app(struct api *api, struct http_app *out)
 		.handler = handle,
 		.way = way,
 		.error_body = error_body,
-		.headers = cors,
+		.headers = main_headers,
 		.answered = answered,
 		.ended = ended,
 	};

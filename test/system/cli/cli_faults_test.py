@@ -87,14 +87,15 @@ class Retries(WithFakeNode):
     def test_a_wait_beyond_the_timeout_is_not_begun(self):
         away = 503, {"Retry-After": "30"}, UNAVAILABLE
         for limit in ([], ["--wait", "--timeout", "25s"]):
-            said = self.through(lambda *_: away, "pin", "add", self.cid(), *limit, code=1).stderr
+            said = self.through(first_posts(away, away), "pin", "add", self.cid(), *limit, code=1).stderr
             self.assertEqual(len(self.proxy.keys), 1)
             self.assertIn("nothing was changed", said)
             self.assertNotIn(UNKNOWN, said)
 
     def test_an_outage_is_waited_out_once_for_all_arguments(self):
         pins = [self.pin(name) for name in "abc"]
-        said = self.through(lambda *_: (502, {}, b""), "pin", "rm", *pins, "--request-timeout", "2s", code=1).stderr
+        said = self.through(lambda _, method, __: method != "GET" and (502, {}, b""),
+                            "pin", "rm", *pins, "--request-timeout", "2s", code=1).stderr
         self.assertEqual([self.proxy.keys.count(key) for key in self.proxy.keys[-2:]], [1, 1])
         self.assertEqual(said.count(UNKNOWN), 3)
 
@@ -117,7 +118,8 @@ class Retries(WithFakeNode):
 
     def test_a_note_that_cannot_be_read_is_named(self):
         broken = 500, {}, b'{"detail": "no luck"}'
-        said = self.through(lambda _, method, __: method == "GET" and broken, "pin", "add", self.cid()).stderr
+        said = self.through(lambda _, method, path: method == "GET" and path != "/v1/auth/methods" and broken,
+                            "pin", "add", self.cid()).stderr
         self.assertRegex(said, "warning: A note may be missing.*no luck")
 
     def test_publish_succeeds_under_a_rate_limit(self):

@@ -9,6 +9,7 @@ system_tests += {
   'inputs': {'run': [files('inputs_test.py')], 'timeout': 1200},
   'newcomer': {'run': [files('newcomer_test.py')], 'suites': ['more'], 'timeout': 300, 'priority': 15},
   'options': {'run': [files('options_test.py')], 'suites': ['more'], 'timeout': 300, 'priority': 15},
+  'cli_protocol': {'run': [files('protocol_test.py')], 'timeout': 300},
   'wrong_ways': {'run': [files('wrong_ways_test.py')], 'suites': ['more'], 'timeout': 300, 'priority': 15},
 }
 test('cli', find_program('cli_test.py'), args: pinfold, env: servers_env, suite: ['system', 'more'], timeout: 240)

@@ -53,7 +53,9 @@ class FaultyProxy(http.server.ThreadingHTTPServer):
         test.addCleanup(self.server_close)
         test.addCleanup(self.shutdown)
 
-    def reset(self, port, fault=lambda *_: None):
+    def reset(self, port, fault=lambda *_: None, rewrite=lambda headers: headers):
+        """`rewrite(headers)` gives the headers of a reply that is forwarded."""
+        self.rewrite, self.requests = rewrite, []
         self.target, self.fault, self.hidden_status = port, fault, None
         self.count, self.polled, self.lists = 0, set(), set()
         self.keys, self.changes = [], collections.Counter()
@@ -89,10 +91,12 @@ class Forwarder(http.server.BaseHTTPRequestHandler):
         if is_change and not is_repeated and not NOT_COUNTED.match(self.path):
             self.server.changes[f"{self.command} {self.path}"] += 1
         dropped = ("Transfer-Encoding", "Content-Length", "Connection")
-        return reply.status, {name: value for name, value in reply.headers.items() if name not in dropped}, reply.body
+        kept = {name: value for name, value in reply.headers.items() if name not in dropped}
+        return reply.status, self.server.rewrite(kept), reply.body
 
     def handle_any(self):
         body = self.read_body()
+        self.server.requests.append(f"{self.command} {self.path}")
         self.server.keys += [self.headers["Idempotency-Key"]] * (self.command != "GET")
         reply = self.server.fault(self.server.number(self.command, self.path), self.command, self.path)
         if reply == "before":
@@ -174,7 +178,7 @@ class Faults(servers.Story):
         said = f"{args}: 503 {when} {failed}: exit {out.returncode}\n{out.stdout}{out.stderr}"
         is_excepted = failed and re.fullmatch(self.exceptions.get(method.__name__, ""), failed[0])
         if is_excepted and (when == "after" or out.returncode != 0):
-            took_effect = when == "after" and self.proxy.hidden_status != 400  # an older server refuses the key
+            took_effect = when == "after" and self.proxy.hidden_status != 400  # 400: the route takes no key
             self.assertEqual((out.returncode, self.proxy.changes[failed[0]]), (1, took_effect), said)
             self.assertIn(UNKNOWN, out.stderr, said)
             self.assertNotIn("nothing was changed", out.stderr, said)

@@ -15,6 +15,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def log_message(self, *args):
         pass
 
+    def end_headers(self):
+        self.send_header("Pinfold-Protocol", "1000")  # no command line is newer
+        super().end_headers()
+
     def answer(self, status, value=None, kind="application/json"):
         body = b"" if value is None else json.dumps(value).encode()
         self.send_response(status)
@@ -44,6 +48,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         url = urllib.parse.urlsplit(self.path)
         query = dict(urllib.parse.parse_qsl(url.query))
         fake = self.server.fake
+        if url.path == "/v1/auth/methods":
+            return self.answer(200, {})
         if self.headers.get("Authorization") != f"Bearer {KEY}":
             self.close_connection = True
             return self.problem(401, "UNAUTHORIZED", "no such key")
@@ -111,9 +117,6 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.wfile.write(b"0\r\n\r\n")
 
     # ---- routes: /v1/NAME/rest...
-
-    def on_get_store(self, fake, rest, query, body):
-        self.problem(405, "method_not_allowed", "use POST")  # like a release that cannot stream a backup
 
     def on_post_pins(self, fake, rest, query, body):
         if rest:  # retry
@@ -210,6 +213,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
                           "owner": "admin", "scope": "admin", "held_back": 120,
                           "down_peers": [{"id": "12D3KooWother", "number": 2, "wish": "active", "up": False,
                                           "down_reason": "connection refused"}]})
+
+    def on_get_attention(self, fake, rest, query, body):
+        self.answer(200, {"items": []})
 
     def on_get_usage(self, fake, rest, query, body):
         self.answer(200, {"owner": "admin", "pins": {"pinned": 7}, "bytes": 3 << 20,

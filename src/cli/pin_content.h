@@ -1,10 +1,4 @@
-/*
- * save_tree.h -- saves, with one request each, the files of a server that fetch_tree.h cannot use.
- *
- * Everything is created relative to an open directory, under a name of one segment that must not exist
- * yet.  No link is followed, so nothing in a DAG can lead outside the destination.  A file gets its name
- * only when it is whole.
- */
+/* pin_content.h -- the routes that read a pin's content, and the state of a download. */
 #pragma once
 
 #include "cli/receive.h"
@@ -24,6 +18,3 @@ const char *content_route(struct client *client, const char *id, const char *wha
 typedef enum exit_code entry_fn(void *ctx, const json_t *entry);
 enum exit_code content_entries(struct receiver *r, const char *id, const char *path, entry_fn *each,
 			       void *ctx);
-
-/* Saves what is at `path` as `dest`.  `type` is as the API names it. */
-enum exit_code save_tree(struct saving *s, const char *path, const char *type, const char *dest);
