@@ -171,7 +171,7 @@ enum exit_code ask_build(const struct invocation *in, const struct ask_member *m
 		value = value_of(in, &members[i]);
 		if (!value)
 			return usage_error(in, "--%s: invalid value \"%s\"; expected %s%s",
-					   option_spelling(members[i].option),
+					   members[i].option,
 					   text_cleaned(at_fault(in, &members[i]), in->mem),
 					   allowed(members[i].kind),
 					   members[i].or_default ? ", or default" : "");
@@ -182,7 +182,7 @@ enum exit_code ask_build(const struct invocation *in, const struct ask_member *m
 
 enum exit_code ask_replicas(const struct invocation *in, bool *is_set, int32_t *min, int32_t *max)
 {
-	static const struct ask_member members[] = { { "replicas", "replicas", ASK_REPLICAS } };
+	static const struct ask_member members[] = { { "copies", "replicas", ASK_REPLICAS } };
 	json_t *body = json_object(), *value;
 	enum exit_code code = ask_build(in, members, ARRAY_LEN(members), body);
 

@@ -30,5 +30,5 @@ struct ask_member {
 enum exit_code ask_build(const struct invocation *in, const struct ask_member *members, size_t n,
 			 json_t *body);
 
-/* The value of --replicas, if it is given. */
+/* The value of --copies, if it is given. */
 enum exit_code ask_replicas(const struct invocation *in, bool *is_set, int32_t *min, int32_t *max);

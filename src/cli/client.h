@@ -176,7 +176,7 @@ const char *client_escape(struct client *client, const char *text);
 /* The text of a member, `missing` if there is none; numbers and booleans as text. */
 const char *member(struct arena *mem, const json_t *object, const char *name, const char *missing);
 
-/* The node that an object is about: its name, else its number, or in a pipe its id as in released commands. */
+/* The node that an object is about: its name, else its number, or in a pipe its whole id. */
 const char *member_peer(struct arena *mem, const json_t *object);
 
 /* "1.5 GiB", "7 B", "-" if it is not there. */

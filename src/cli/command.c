@@ -187,19 +187,6 @@ const char *command_word(const char *word)
 	return strcmp(word, "peer") == 0 ? "node" : word;
 }
 
-const char *option_spelling(const char *name)
-{
-	static const char *const spellings[][2] = {
-		{ "peer", "node" },       { "peers", "nodes" },          { "peer-tag", "node-tag" },
-		{ "replicas", "copies" }, { "per-replica", "per-copy" },
-	};
-
-	for (size_t i = 0; i < ARRAY_LEN(spellings); i++)
-		if (strcmp(name, spellings[i][0]) == 0)
-			return spellings[i][1];
-	return name;
-}
-
 /* Does `words` begin with the first `n` of argv?  Sets *whole if that is all of it. */
 static bool begins(const char *words, char **argv, size_t n, bool *whole)
 {
@@ -287,12 +274,8 @@ static void add_options(struct parse *p, const struct command *command)
 
 	for (size_t i = 0; (o = command_option_at(command, i)); i++) {
 		add_option(p, o->name, o->arg, (struct known){ 0 });
-		if (strncmp(o->name, "peer", 4) == 0) /* also as --node and --node-tag */
-			add_option(p, arena_printf(p->in->mem, "node%s", o->name + 4), o->arg,
-				   (struct known){ .name = o->name });
-		else if (option_spelling(o->name) != o->name)
-			add_option(p, option_spelling(o->name), o->arg,
-				   (struct known){ .name = o->name });
+		if (strcmp(o->name, "copies") == 0)
+			add_option(p, "replicas", o->arg, (struct known){ .name = o->name });
 	}
 	add_option(p, "help", false, (struct known){ 0 });
 	if (!(command->takes & TAKES_CONFIG))

@@ -17,10 +17,10 @@
 #define PIN_NAME     { "name", "NAME", "Name of the pin, up to 255 characters." }
 #define PIN_TAG      { "tag", "TAG", "Tag; may be repeated." }
 #define PIN_META     { "meta", "NAME=VALUE", "Metadata entry; may be repeated." }
-#define PIN_REPLICAS { "replicas", "N", "Number of copies: 2, a range such as 2-3, or all." }
+#define PIN_REPLICAS { "copies", "N", "Number of copies: 2, a range such as 2-3, or all." }
 #define PIN_ZONE     { "zone", "ZONE", "Zone in which copies may be placed; may be repeated." }
 #define PIN_PEER_TAG \
-	{ "peer-tag", "TAG", "Use only nodes with this tag; if repeated, with all of them." }
+	{ "node-tag", "TAG", "Use only nodes with this tag; if repeated, with all of them." }
 #define PIN_PRIORITY \
 	{ "priority", "N", "Fetch priority from -100 to 100; higher goes first. Default: 0." }
 #define PIN_TTL     { "ttl", "DURATION", "Time to live, such as 12h or 30d." }
@@ -47,7 +47,7 @@
 		{ "after", "TIME", "Only pins created after this time." },                         \
 		{ "expires-before", "TIME|DURATION",                                               \
 		  "Only pins that expire before this time or within this duration, such as 7d." }, \
-		{ "peer", "NODE", "Only pins with a current or planned copy on this node." }
+		{ "node", "NODE", "Only pins with a current or planned copy on this node." }
 #define PEER_FETCHES \
 	{ "max-fetches", "N", "Concurrent fetches; default or 0 means worker.max_fetches." }
 #define PEER_MAP                                                        \
@@ -55,8 +55,9 @@
 	  "Maps ipfs-cluster peers to their Kubo nodes: the output of " \
 	  "ipfs-cluster-ctl "                                           \
 	  "--enc=json peers ls, or lines of CLUSTER_ID KUBO_ID." }
-#define LIST_ENCODING \
-	{ "encoding", "NAME", "Encoding of the list, such as Windows-1252 or UTF-16. Default: UTF-8." }
+#define LIST_ENCODING         \
+	{ "encoding", "NAME", \
+	  "Encoding of the list, such as Windows-1252 or UTF-16. Default: UTF-8." }
 #define ALL_OWNERS_OPTION(help) { "all-owners", NULL, help }
 #define WEBHOOK_OF_ALL          ALL_OWNERS_OPTION("Select a webhook that was added with --all-owners.")
 #define AUDIT_FILTERS                                                            \
@@ -202,7 +203,7 @@ const struct command commands[] = {
 		       PIN_GATEWAY,
 		       { "origin", "ADDRESS",
 			 "A node's multiaddr or a gateway's URL to fetch from; may be repeated." },
-		       { "peer", "PEERID", "Preferred node; may be repeated." },
+		       { "node", "PEERID", "Preferred node; may be repeated." },
 		       { "mode", "recursive|direct",
 			 "Pin the whole DAG, or only its root block. Default: recursive." },
 		       { "wait", NULL, "Wait until every pin is pinned or has failed." },
@@ -256,7 +257,7 @@ const struct command commands[] = {
 		       { "name", "NAME", "Only pins with this name." },
 		       { "before", "TIME", "Only pins created before this time." },
 		       { "after", "TIME", "Only pins created after this time." },
-		       { "peer", "NODE", "Only pins with a copy on this node." },
+		       { "node", "NODE", "Only pins with a copy on this node." },
 		       { "all-owners", NULL, "The pins of all owners. Requires a role for all owners." },
 		       { "dry-run", NULL, "Only count them." } } },
 	{ "pin rm", "[ID|CID|NAME...|-]", "Remove pins, by reference or by filter.",
@@ -322,7 +323,7 @@ const struct command commands[] = {
 		       PIN_GATEWAY,
 		       { "origin", "ADDRESS",
 			 "A node's multiaddr or a gateway's URL to fetch from; may be repeated." },
-		       { "peer", "PEERID", "Preferred node; may be repeated." },
+		       { "node", "PEERID", "Preferred node; may be repeated." },
 		       { "mode", "recursive|direct",
 			 "Pin the whole DAG, or only its root block. Default: recursive." },
 		       { "wait", NULL, "Wait until the current target is pinned or has failed." },
@@ -567,7 +568,7 @@ const struct command commands[] = {
 		       { "traffic-rate", "AMOUNT", "Price of one GiB of traffic, or 0. It needs --traffic-cap." },
 		       { "traffic-included", "SIZE", "Traffic per month that is free." },
 		       { "traffic-cap", "SIZE", "Monthly traffic cap of owners that have none of their own." },
-		       { "per-replica", NULL, "Charge for each pinned copy." },
+		       { "per-copy", NULL, "Charge for each pinned copy." },
 		       { "fill", "PERCENT=FACTOR",
 			 "Multiply the charge on days when the nodes' disks are at least this "
 			 "full, such as 80=1.25; may be repeated." },
@@ -590,7 +591,7 @@ const struct command commands[] = {
 		       { "traffic-rate", "AMOUNT", "Price of one GiB of traffic, or 0. It needs --traffic-cap." },
 		       { "traffic-included", "SIZE", "Traffic per month that is free." },
 		       { "traffic-cap", "SIZE", "Monthly traffic cap of owners that have none of their own." },
-		       { "per-replica", "true|false", "Charge for each pinned copy." },
+		       { "per-copy", "true|false", "Charge for each pinned copy." },
 		       { "fill", "PERCENT=FACTOR", "Multiplier for full disks, or none; may be repeated." },
 		       { "provider", "NAME", "Payment provider." },
 		       { "due-days", "N", "Days until an invoice is due." },
@@ -749,12 +750,12 @@ const struct command commands[] = {
 	  "it. For limits, 0 means unlimited. For limits and --copies, the word 'default' "
 	  "restores the value from the server's configuration.",
 	  cmd_owner_set, 1, MANY, TO_SERVER,
-	  .options = { { "replicas", "N", "Number of copies: 2, a range such as 2-3, or all." },
+	  .options = { { "copies", "N", "Number of copies: 2, a range such as 2-3, or all." },
 		       { "ttl", "DURATION", "Default time to live; 0s means no expiry." },
 		       { "max-ttl", "DURATION", "Maximum time to live; 0s means unlimited." },
 		       { "zone", "ZONE",
 			 "Default zone; may be repeated. The given zones replace the old ones." },
-		       { "peer-tag", "TAG",
+		       { "node-tag", "TAG",
 			 "Default node tag; may be repeated. The given tags replace the old "
 			 "ones." },
 		       { "priority", "N", "Default priority, from -100 to 100." },
@@ -861,9 +862,9 @@ const struct command commands[] = {
 	  cmd_store_import, .max_args = 1, .takes = TAKES_CONFIG | TAKES_JSON,
 	  .options = { { "owner", "NAME",
 			 "Owner of all imported pins. Default: each line's owner, else admin." },
-		       { "replicas", "N",
+		       { "copies", "N",
 			 "Override the number of copies: 2, a range such as 2-3, or all." },
-		       { "peer", "PEERID", "Prefer this Kubo node for the imported pins, instead "
+		       { "node", "PEERID", "Prefer this Kubo node for the imported pins, instead "
 		                           "of the nodes that the file names; may be repeated." },
 		       NEW_STORE,
 		       PEER_MAP,
@@ -899,7 +900,7 @@ const struct command commands[] = {
 			 "Pinfold." },
 		       { "token-file", "FILE", "The Bearer token for the source." },
 		       PEER_MAP,
-		       { "replicas", "N",
+		       { "copies", "N",
 			 "Override the number of copies: 2, 2-3 or all. Sources without one default "
 			 "to 1." },
 		       { "take", NULL, "With --from-kubo: let Pinfold unpin the node's existing "
@@ -965,11 +966,11 @@ const struct command commands[] = {
 	  "--rate, or of all pins in a day. N may be written as 1e9.",
 	  cmd_model, .takes = TAKES_JSON,
 	  .options = { { "pins", "N", "Number of live pins. Default: 1e9." },
-		       { "peers", "N", "Number of Kubo nodes. Default: 300." },
+		       { "nodes", "N", "Number of Kubo nodes. Default: 300." },
 		       { "owners", "N", "Number of owners. Default: 1e5." },
 		       { "largest-owner", "N",
 			 "Share of the largest owner, in percent. Default: 10." },
-		       { "replicas", "N", "Copies per pin. Default: 3." },
+		       { "copies", "N", "Copies per pin. Default: 3." },
 		       { "kept", "DURATION", "Lifetime of a pin. Default: 365d." },
 		       { "expiring", "N",
 			 "Share of pins with an expiry, in percent. Default: 20." },
@@ -1032,7 +1033,7 @@ const struct command commands[] = {
 	  .options = { { "limit", "N",
 			 "Maximum number of rows, except with --foreign. Default: 100." },
 		       { "foreign", NULL, "List pins on the nodes that Pinfold did not create." },
-		       { "peer", "NODE", "With --foreign, list only this node." },
+		       { "node", "NODE", "With --foreign, list only this node." },
 		       { "held-back", NULL,
 			 "List the surplus copies that were kept because too many would have been "
 			 "unpinned at once. In restore mode, also list the entries of lost+found." },

@@ -194,8 +194,7 @@ static const char *row_help(const struct option_row *row, struct arena *mem)
 static void put_option(struct buf *out, const struct command_option *o, struct arena *mem)
 {
 	put_padded(out,
-		   arena_printf(mem, "--%s%s%s", option_spelling(o->name), o->arg ? " " : "",
-				o->arg ? o->arg : ""),
+		   arena_printf(mem, "--%s%s%s", o->name, o->arg ? " " : "", o->arg ? o->arg : ""),
 		   o->help);
 }
 
@@ -394,8 +393,7 @@ static void man_command(struct buf *out, const struct command *c)
 		buf_add_byte(out, '\n');
 	}
 	for (size_t i = 0; i < OPTIONS_MAX && c->options[i].name; i++)
-		man_option(out, option_spelling(c->options[i].name), c->options[i].arg,
-			   c->options[i].help);
+		man_option(out, c->options[i].name, c->options[i].arg, c->options[i].help);
 	for (size_t i = 0; (example = command_example(c->words, i)); i++) {
 		buf_add_str(out, ".PP\n.EX\n");
 		put_roff(out, example);
@@ -521,7 +519,7 @@ static void put_flags(struct buf *out, const struct command *c)
 
 	buf_add_str(out, "--help");
 	for (size_t i = 0; (o = command_option_at(c, i)); i++)
-		buf_printf(out, " --%s", option_spelling(o->name));
+		buf_printf(out, " --%s", o->name);
 	for (size_t i = 0; (c->takes & TAKES_CONFIG) && i < n_option_rows; i++)
 		buf_printf(out, " %s%s", option_flag(&option_rows[i], mem),
 			   option_rows[i].secret ? "-file" : "");
@@ -608,7 +606,7 @@ static void put_bash_names(struct buf *out)
 			 "\t[[ $cur == -* || $COMP_CWORD == 1 || -n $words ]] && list=\n"
 			 "\tcase ${COMP_WORDS[COMP_CWORD-1]} in\n"
 			 "\t--owner) list=owners ;;\n"
-			 "\t--peer|--node) list=nodes ;;\n"
+			 "\t--node) list=nodes ;;\n"
 			 "\t--replace) list=pins ;;\n"
 			 "\t-o|--output|--data|--config|--ca|--*-file) list= ;;\n"
 			 "\tesac\n"
@@ -741,9 +739,6 @@ static void put_fish_options(struct buf *out, const struct command *c, const cha
 		const char *words = list ? fish_names(list, mem) : option_choices(o->arg, mem);
 
 		put_fish_option(out, when, o->name, words, o->arg, o->help);
-		if (option_spelling(o->name) != o->name)
-			put_fish_option(out, when, option_spelling(o->name), words, o->arg,
-					o->help);
 	}
 }
 

@@ -83,11 +83,10 @@ void print_object(struct client *client, const json_t *object, const struct colu
 		return;
 	}
 	for (size_t k = 0; k < n; k++) {
-		const struct slice head = table_head_name(columns[k].head);
 		const char *text = cell(client->in->mem, object, &columns[k]);
 
 		if (json_object_get(object, columns[k].name) && *text)
-			printf("%-12.*s %s\n", SLICE_FMT(head),
+			printf("%-12s %s\n", table_head_name(columns[k].head),
 			       text_cleaned(text, client->in->mem));
 	}
 }

@@ -111,24 +111,9 @@ bool stdout_is_terminal(void)
 	return isatty(STDOUT_FILENO);
 }
 
-const char *node_word(void)
+const char *table_head_name(const char *head)
 {
-	return stdout_is_terminal() ? "node" : "peer";
-}
-
-struct counted printed_count(uint64_t n, const char *noun)
-{
-	return counted_as(n, noun, n == 1 && stdout_is_terminal());
-}
-
-struct slice table_head_name(const char *head)
-{
-	struct slice plain = slice_str(head + (*head && strchr(">!~", *head)));
-	const bool is_ours =
-		strspn((const char *)plain.ptr, "ABCDEFGHIJKLMNOPQRSTUVWXYZ |") == plain.len;
-	const struct slice released = is_ours ? slice_cut(&plain, '|') : plain;
-
-	return plain.len > 0 && stdout_is_terminal() ? plain : released;
+	return head + (*head && strchr(">!~", *head));
 }
 
 struct table *table_new(struct arena *mem, const char *const *heads, size_t n)
@@ -143,7 +128,7 @@ struct table *table_new(struct arena *mem, const char *const *heads, size_t n)
 		t->number[i] = heads[i][0] == '>';
 		t->whole[i] = t->number[i] || heads[i][0] == '!';
 		t->ends[i] = heads[i][0] == '~';
-		names[i] = (const char *)arena_copy(mem, table_head_name(heads[i])).ptr;
+		names[i] = table_head_name(heads[i]);
 	}
 	fill_row(t, &t->head, names);
 	t->head.tone = TONE_FAINT;

@@ -24,8 +24,7 @@ struct table;
 
 /* `heads` are the column heads, `n` of them.  A head that begins with '>' makes a column of
  * numbers, one that begins with '!' a column of texts that are of use only whole: neither is cut.
- * Of '~' are CIDs and peer ids, which begin alike: they are cut in the middle.  Of a head such as
- * "PEER|NODE", a pipe gets the first name and a terminal the second. */
+ * Of '~' are CIDs and peer ids, which begin alike: they are cut in the middle. */
 struct table *table_new(struct arena *mem, const char *const *heads, size_t n);
 
 /* One more row; the texts are copied.  `tone` colours the cell of column `toned`. */
@@ -43,17 +42,11 @@ struct table_look {
 /* Of that stream: 0 columns and no colour if it is no terminal. */
 struct table_look table_look_of(FILE *stream);
 
-/* Whether stdout is read by a person.  What scripts read there keeps its released form. */
+/* Whether stdout is read by a person. */
 bool stdout_is_terminal(void);
 
-/* "node", or in a pipe "peer", for the output of released commands. */
-const char *node_word(void);
-
-/* counted(), but always the plural in a pipe, likewise. */
-struct counted printed_count(uint64_t n, const char *noun);
-
-/* The name in a head, as it is shown on stdout. */
-struct slice table_head_name(const char *head);
+/* A head without the character that gives its column's kind. */
+const char *table_head_name(const char *head);
 
 /* Appends the table; nothing if it has no rows. */
 void table_put(const struct table *table, struct table_look look, struct buf *out);

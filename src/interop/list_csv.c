@@ -223,7 +223,7 @@ static json_t *number_of(struct list_reader *r, struct slice cell)
 	return json_string(text);
 }
 
-/* "2", "2-3" or "all", as --replicas takes them. */
+/* "2", "2-3" or "all", as --copies takes them. */
 static json_t *replicas_of(struct list_reader *r, struct slice cell)
 {
 	struct slice max = cell, min = slice_cut(&max, '-');

@@ -79,7 +79,7 @@ struct pin_setting {
 	enum pin_setting_bit bit;
 	enum pin_setting_kind kind;
 	const char *name;   /* of its JSON member */
-	const char *option; /* its query parameter; with '-' for '_', its command-line flag */
+	const char *option; /* its query parameter, and as a rule its command-line flag */
 	const char *label;  /* for people */
 	size_t offset;      /* in struct pin_settings */
 	int32_t max;

@@ -124,11 +124,11 @@ enum exit_code cmd_key_ls(struct invocation *in)
 static const struct column owner_columns[] = {
 	{ "!OWNER", "owner", COLUMN_TEXT },
 	{ "DISABLED", "disabled", COLUMN_TEXT },
-	{ "REPLICAS|COPIES", "replicas", COLUMN_RANGE },
+	{ "COPIES", "replicas", COLUMN_RANGE },
 	{ "TTL", "ttl", COLUMN_TEXT },
 	{ "MAX TTL", "max_ttl", COLUMN_TEXT },
 	{ "ZONES", "zones", COLUMN_LIST },
-	{ "PEER TAGS|NODE TAGS", "peer_tags", COLUMN_LIST },
+	{ "NODE TAGS", "peer_tags", COLUMN_LIST },
 	{ ">PRIORITY", "priority", COLUMN_TEXT },
 	{ ">MAX PINS", "max_pins", COLUMN_LIMIT },
 	{ ">MAX BYTES", "max_bytes", COLUMN_SIZE_LIMIT },
@@ -136,7 +136,7 @@ static const struct column owner_columns[] = {
 	{ ">FETCHES", "max_fetches", COLUMN_LIMIT },
 	{ ">MAX TRAFFIC", "max_traffic", COLUMN_SIZE_LIMIT },
 	{ "GATEWAY", "gateway", COLUMN_TEXT },
-	{ "OFF-SITE", "offsite", COLUMN_TEXT }, /* not in the released columns of `owner ls` */
+	{ "OFF-SITE", "offsite", COLUMN_TEXT },
 };
 
 static void sum_pins(struct client *client, json_t *page)
@@ -155,7 +155,7 @@ static void sum_pins(struct client *client, json_t *page)
 	}
 }
 
-/* A terminal gets each usage beside its limit.  A pipe keeps the released columns. */
+/* Each usage stands beside its limit. */
 enum exit_code cmd_owner_ls(struct invocation *in)
 {
 	CLEANUP(client_close) struct client client = { 0 };
@@ -165,9 +165,6 @@ enum exit_code cmd_owner_ls(struct invocation *in)
 
 	if (code)
 		return code;
-	if (!stdout_is_terminal() && !client.json)
-		return print_pages(&client, "/v1/owners", "owners", owner_columns,
-				   ARRAY_LEN(owner_columns) - 1);
 	for (size_t i = 0; i < ARRAY_LEN(owner_columns); i++) {
 		if (strcmp(owner_columns[i].name, "max_pins") == 0)
 			columns[n++] = (struct column){ .head = ">PINS",
@@ -210,11 +207,11 @@ enum exit_code cmd_owner_set(struct invocation *in)
 		{ "disabled", "disabled", ASK_YES_NO },
 		{ "gateway", "gateway", ASK_ON_OFF },
 		{ "offsite", "offsite", ASK_ON_OFF },
-		{ "replicas", "replicas", ASK_REPLICAS, .or_default = true },
+		{ "copies", "replicas", ASK_REPLICAS, .or_default = true },
 		{ "ttl", "ttl", ASK_TEXT },
 		{ "max-ttl", "max_ttl", ASK_TEXT },
 		{ "zone", "zones", ASK_TEXTS },
-		{ "peer-tag", "peer_tags", ASK_TEXTS },
+		{ "node-tag", "peer_tags", ASK_TEXTS },
 		{ "priority", "priority", ASK_NUMBER },
 		{ "max-pins", "max_pins", ASK_LIMIT, .or_default = true },
 		{ "max-bytes", "max_bytes", ASK_BYTE_LIMIT, .or_default = true },

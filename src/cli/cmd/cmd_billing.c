@@ -158,7 +158,7 @@ static const char *const settings[][3] = {
 	{ "volume", "volume", NULL },
 	{ "included", "included", "0 B" },
 	{ "minimum", "minimum", "0" },
-	{ "per-replica", "per_replica", NULL },
+	{ "per-copy", "per_replica", NULL },
 	{ "fill", "fill", "none" },
 	{ "provider", "provider", "manual" },
 	{ "due-days", "due_days", "14" },
@@ -252,7 +252,7 @@ enum exit_code cmd_price_set(struct invocation *in)
 {
 	CLEANUP(json)
 	json_t *body = json_pack("{sbsbs[]}", "volume", is_given(in, "volume"), "per_replica",
-				 is_given(in, "per-replica"), "fill");
+				 is_given(in, "per-copy"), "fill");
 	enum exit_code code;
 
 	if (!given(in, "rate") || !given(in, "currency"))
@@ -265,7 +265,7 @@ enum exit_code cmd_price_set(struct invocation *in)
 enum exit_code cmd_price_update(struct invocation *in)
 {
 	static const struct ask_member flags[] = { { "volume", "volume", ASK_YES_NO },
-						   { "per-replica", "per_replica", ASK_YES_NO } };
+						   { "per-copy", "per_replica", ASK_YES_NO } };
 	CLEANUP(json) json_t *body = json_object();
 	enum exit_code code = ask_build(in, flags, ARRAY_LEN(flags), body);
 

@@ -52,8 +52,8 @@ static enum exit_code link_to_upload(struct invocation *in)
 
 enum exit_code cmd_link(struct invocation *in)
 {
-	static const char *const of_uploads[] = { "max-size", "uses",     "name",   "tag",
-						  "meta",     "replicas", "gateway" };
+	static const char *const of_uploads[] = { "max-size", "uses",   "name",   "tag",
+						  "meta",     "copies", "gateway" };
 
 	if (is_given(in, "upload")) {
 		if (in->n_args > 0 || is_given(in, "car") || is_given(in, "tar"))
@@ -63,8 +63,7 @@ enum exit_code cmd_link(struct invocation *in)
 	}
 	for (size_t i = 0; i < ARRAY_LEN(of_uploads); i++)
 		if (is_given(in, of_uploads[i]))
-			return usage_error(in, "--%s needs --upload",
-					   option_spelling(of_uploads[i]));
+			return usage_error(in, "--%s needs --upload", of_uploads[i]);
 	return in->n_args > 0 ? link_to_download(in)
 			      : usage_error(in, "link needs REF[/PATH] or --upload");
 }

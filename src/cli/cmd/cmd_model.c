@@ -21,10 +21,10 @@ static const struct amount {
 	double missing, least, most, unit;
 } amounts[] = {
 	{ "pins", offsetof(struct capacity_load, pins), 1e9, 1, 1e15, 1 },
-	{ "peers", offsetof(struct capacity_load, peers), 300, 1, 1e6, 1 },
+	{ "nodes", offsetof(struct capacity_load, peers), 300, 1, 1e6, 1 },
 	{ "owners", offsetof(struct capacity_load, owners), 1e5, 1, 1e12, 1 },
 	{ "largest-owner", offsetof(struct capacity_load, largest_owner), 10, 0, 100, 0.01 },
-	{ "replicas", offsetof(struct capacity_load, replicas), 3, 1, 100, 1 },
+	{ "copies", offsetof(struct capacity_load, replicas), 3, 1, 100, 1 },
 	{ "expiring", offsetof(struct capacity_load, expiring), 20, 0, 100, 0.01 },
 	{ "rate", offsetof(struct capacity_load, rate), 0, 0, 1e9, 1 },
 	{ "servers", offsetof(struct capacity_load, servers), 3, 1, 64, 1 },

@@ -12,12 +12,12 @@
 
 static const struct column peer_columns[] = {
 	{ ">NO", "number", COLUMN_TEXT },
-	{ "~PEER|NODE", "id", COLUMN_TEXT },
+	{ "~NODE", "id", COLUMN_TEXT },
 	{ "NAME", "name", COLUMN_TEXT },
 	{ "ZONE", "zone", COLUMN_TEXT },
 	{ "TAGS", "tags", COLUMN_LIST },
 	{ "!STATE", "state", COLUMN_STATE },
-	{ "!WISH|MODE", "wish", COLUMN_STATE },
+	{ "!MODE", "wish", COLUMN_STATE },
 	{ ">COPIES", "pinned_copies", COLUMN_TEXT },
 	{ ">IN/OUT", "moving_copies", COLUMN_TEXT },
 	{ ">FREE", "free_bytes", COLUMN_SIZE },
@@ -111,7 +111,7 @@ static void print_down_reasons(struct arena *mem, const json_t *peers)
 
 		if (!*reason)
 			continue;
-		printf("%s%s %s is down: %s\n", line_before, *number ? node_word() : "node",
+		printf("%snode %s is down: %s\n", line_before,
 		       text_cleaned(*number ? member(mem, peer, "name", number)
 					    : member(mem, peer, "url", "?"),
 				    mem),
@@ -135,12 +135,12 @@ static void print_full(struct arena *mem, const json_t *peers)
 		json_int_t used = json_integer_value(json_object_get(peer, "used_bytes"));
 
 		if (json_is_true(json_object_get(peer, "disk_full")))
-			printf("\n%s %s has no space left on its disk, and gets no new copies "
+			printf("\nnode %s has no space left on its disk, and gets no new copies "
 			       "until it has\n",
-			       node_word(), member(mem, peer, "number", "?"));
+			       member(mem, peer, "number", "?"));
 		if (capacity == 0 || used / FULL_TENTHS < capacity / 10)
 			continue;
-		printf("%s%s %s is nearly full\n", any ? "" : "\n", node_word(),
+		printf("%snode %s is nearly full\n", any ? "" : "\n",
 		       member(mem, peer, "number", "?"));
 		any = true;
 	}

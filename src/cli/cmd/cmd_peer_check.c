@@ -46,7 +46,7 @@ static void print_checks(struct arena *mem, const json_t *peer)
 	json_t *check;
 	size_t i;
 
-	printf("%s %s  %s\n", node_word(), shown(mem, peer, "number"),
+	printf("node %s  %s\n", shown(mem, peer, "number"),
 	       *shown(mem, peer, "name") ? shown(mem, peer, "name") : shown(mem, peer, "url"));
 	json_array_foreach(json_object_get(peer, "checks"), i, check)
 	{

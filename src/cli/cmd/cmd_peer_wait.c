@@ -153,16 +153,16 @@ static enum exit_code print_verification(struct client *client, const char *name
 	if (client->json)
 		print_json(peer);
 	else if (done)
-		printf("%s %s: %s found (%" PRIu64 " foreign, %" PRIu64 " stray), %" PRIu64
+		printf("node %s: %s found (%" PRIu64 " foreign, %" PRIu64 " stray), %" PRIu64
 		       " lost, %" PRIu64 " repaired\n",
-		       node_word(), name, printed_count(count(report, "found"), "pin").text,
-		       count(report, "foreign"), count(report, "stray"), lost, repaired);
+		       name, counted(count(report, "found"), "pin").text, count(report, "foreign"),
+		       count(report, "stray"), lost, repaired);
 	if (done && deep && !client->json)
-		printf("%s %s: %s read; %s intact, %" PRIu64 " damaged, %" PRIu64
+		printf("node %s: %s read; %s intact, %" PRIu64 " damaged, %" PRIu64
 		       " repaired, %" PRIu64 " not checked\n",
-		       node_word(), name, member_size(client->in->mem, deep, "bytes"),
-		       printed_count(count(deep, "intact"), "copy|copies").text,
-		       count(deep, "damaged"), count(deep, "repaired"), count(deep, "skipped"));
+		       name, member_size(client->in->mem, deep, "bytes"),
+		       counted(count(deep, "intact"), "copy|copies").text, count(deep, "damaged"),
+		       count(deep, "repaired"), count(deep, "skipped"));
 	if (done && count(deep, "still_damaged") > 0) {
 		(void)fprintf(stderr,
 			      "pinfold: node %s: %s not repaired yet. The repair is retried; see "
@@ -208,8 +208,8 @@ static enum exit_code verify(struct client *client, const char *name, int64_t un
 		if (client->json)
 			print_json(peer);
 		else
-			printf("Started the check of %s %s. Use --wait to see its result.\n",
-			       node_word(), name);
+			printf("Started the check of node %s. Use --wait to see its result.\n",
+			       name);
 		return EXIT_DONE;
 	}
 	progress_start(&progress);

@@ -107,8 +107,8 @@ static const char *harm_of(const json_t *pin)
 
 static void print_copies(struct arena *mem, const json_t *pin)
 {
-	static const char *const heads[] = { "~PEER|NODE", "!STATE",    ">ATTEMPTS",
-					     "!RETRY",     "!SCRUBBED", "ERROR" };
+	static const char *const heads[] = { "~NODE",  "!STATE",    ">ATTEMPTS",
+					     "!RETRY", "!SCRUBBED", "ERROR" };
 	struct table *table = table_new(mem, heads, ARRAY_LEN(heads));
 	const json_t *copy;
 	size_t i;
@@ -138,7 +138,7 @@ static void print_copies(struct arena *mem, const json_t *pin)
 /* Copies that have no peer, and why. */
 static void print_shortage(struct arena *mem, const json_t *pin)
 {
-	static const char *const heads[] = { "EXCLUDED PEER|EXCLUDED NODE", "BECAUSE" };
+	static const char *const heads[] = { "EXCLUDED NODE", "BECAUSE" };
 	struct table *table = table_new(mem, heads, ARRAY_LEN(heads));
 	const json_t *peers = json_object_get(pin, "left_out"), *peer;
 	bool others = json_array_size(peers) > 0;
@@ -148,9 +148,8 @@ static void print_shortage(struct arena *mem, const json_t *pin)
 
 	if (!peers)
 		return;
-	printf("\n%s more wanted, but no %s%s can take %s%s\n",
+	printf("\n%s more wanted, but no %snode can take %s%s\n",
 	       member(mem, pin, "missing_copies", "?"), some && !others ? "other " : "",
-	       node_word(),
 	       json_integer_value(json_object_get(pin, "missing_copies")) > 1 ? "them" : "it",
 	       some || others ? "" : "; see `pinfold node ls`");
 	json_array_foreach(peers, i, peer)

@@ -71,7 +71,7 @@ static bool all_ended(const json_t *order, const json_t *pin)
 static enum exit_code print_results(struct client *client, const json_t *order, const json_t *pin)
 {
 	static const struct column columns[] = { { "!ID", "id" },
-						 { "PEER|NODE", "peer", COLUMN_PEER },
+						 { "NODE", "peer", COLUMN_PEER },
 						 { "RESULT", "result" } };
 	const json_t *copies = json_object_get(json_object_get(order, "pin"), "copies");
 	const bool waited = is_given(client->in, "wait");
@@ -379,7 +379,6 @@ enum exit_code cmd_pin_replicate(struct invocation *in)
 		printf("%s %s to %lld copies; %" PRIu64 " had enough, and %" PRIu64
 		       " were refused.\n",
 		       is_given(in, "dry-run") ? "Would raise" : "Raised",
-		       printed_count(r.raised, "pin").text, (long long)r.copies, r.enough,
-		       r.refused);
+		       counted(r.raised, "pin").text, (long long)r.copies, r.enough, r.refused);
 	return code ? code : r.refused > 0 ? EXIT_FAILED : EXIT_DONE;
 }

@@ -39,7 +39,7 @@ const char *pin_list_query(struct client *client, size_t first_arg)
 		bool list;
 	} filters[] = {
 		{ "cid", true },    { "status", true },  { "tag", true },    { "name", false },
-		{ "match", false }, { "before", false }, { "after", false }, { "peer", false },
+		{ "match", false }, { "before", false }, { "after", false },
 	};
 	struct invocation *in = client->in;
 	const char *query = "";
@@ -47,6 +47,9 @@ const char *pin_list_query(struct client *client, size_t first_arg)
 	if (given(in, "expires-before"))
 		query = arena_printf(in->mem, "&expires_before=%s",
 				     client_escape(client, expires_before(in)));
+	if (given(in, "node"))
+		query = arena_printf(in->mem, "%s&peer=%s", query,
+				     client_escape(client, given(in, "node")));
 	if (is_given(in, "all-owners"))
 		query = arena_printf(in->mem, "%s&all_owners=true", query);
 	if (is_given(in, "lost"))

@@ -176,7 +176,7 @@ enum exit_code adopt_held_back(struct client *client)
 	else
 		printf("Created %s for %s, with the tag \"adopted\" and the gateway off; %" PRIu64
 		       " were refused.\n",
-		       printed_count(a.adopted, "pin").text, client->owner, a.refused);
+		       counted(a.adopted, "pin").text, client->owner, a.refused);
 	return code ? code : a.adopted < a.sent ? EXIT_FAILED : EXIT_DONE;
 }
 

@@ -70,8 +70,7 @@ static void print_overdue(const struct waits *w)
 		puts("  1 pin has passed its expiry and will end.");
 	else if (w->overdue > 0)
 		printf("  %s%s expiry and will end.\n", w->more_overdue ? "At least " : "",
-		       printed_count((uint64_t)w->overdue,
-				     "pin has passed its|pins have passed their")
+		       counted((uint64_t)w->overdue, "pin has passed its|pins have passed their")
 			       .text);
 	if (w->overdue != 0 && w->restored)
 		puts("  The content will stay in " LOST_FOUND ", with the tag \"overdue\".");
@@ -140,8 +139,7 @@ enum exit_code cmd_resume(struct invocation *in)
 	if (code)
 		return code;
 	if (!json_object_get(status, "clock_in_doubt")) {
-		(void)fputs("pinfold: This needs an operator's key.\n",
-			    stderr);
+		(void)fputs("pinfold: This needs an operator's key.\n", stderr);
 		return EXIT_FAILED;
 	}
 	w = read_waits(&client, status);

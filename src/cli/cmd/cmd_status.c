@@ -152,7 +152,7 @@ struct foreign {
 
 static void print_foreign(struct foreign *f)
 {
-	static const char *const heads[] = { "!CID", "PEER|NODE", "TYPE", "NAME" };
+	static const char *const heads[] = { "!CID", "NODE", "TYPE", "NAME" };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct table *table = table_new(mem, heads, ARRAY_LEN(heads));
 	json_t *row;
@@ -195,7 +195,7 @@ static enum exit_code list_foreign(struct client *client)
 {
 	CLEANUP(json) json_t *rows = json_array();
 	struct foreign f = { .client = client, .rows = rows };
-	const char *peer = given(client->in, "peer"), *path = "/v1/drift/foreign";
+	const char *peer = given(client->in, "node"), *path = "/v1/drift/foreign";
 	enum exit_code code;
 
 	if (peer)
@@ -224,7 +224,7 @@ static enum exit_code list_held_back(struct client *client)
 	static const struct column columns[] = {
 		{ "!CID", "cid", COLUMN_TEXT },
 		{ ">NO", "peer_number", COLUMN_TEXT },
-		{ "~PEER|NODE", "peer", COLUMN_PEER },
+		{ "~NODE", "peer", COLUMN_PEER },
 		{ "ENTRY", "entry", COLUMN_TEXT },
 	};
 	CLEANUP(json) json_t *first = NULL;
@@ -275,7 +275,7 @@ static enum exit_code release_held_back(struct client *client)
 enum exit_code cmd_drift(struct invocation *in)
 {
 	static const struct column columns[] = {
-		{ "CID", "cid", COLUMN_TEXT },     { "PEER|NODE", "peer", COLUMN_PEER },
+		{ "CID", "cid", COLUMN_TEXT },     { "NODE", "peer", COLUMN_PEER },
 		{ "OPEN", "op", COLUMN_TEXT },     { ">ATTEMPTS", "attempts", COLUMN_TEXT },
 		{ "SINCE", "since", COLUMN_WHEN }, { "RETRY", "next_retry", COLUMN_WHEN },
 		{ "ERROR", "error", COLUMN_TEXT },
@@ -295,7 +295,7 @@ enum exit_code cmd_drift(struct invocation *in)
 		return code;
 	if (foreign && is_given(in, "limit"))
 		return usage_error(in, "--limit cannot be combined with --foreign");
-	if (!foreign && is_given(in, "peer"))
+	if (!foreign && is_given(in, "node"))
 		return usage_error(in, "--node requires --foreign");
 	if ((held_back || release) && (foreign || is_given(in, "limit")))
 		return usage_error(
@@ -324,10 +324,10 @@ enum exit_code cmd_drift(struct invocation *in)
 	print_held_back(held_back_beside_entries(drift));
 	print_rows(&client, json_object_get(drift, "copies"), columns, ARRAY_LEN(columns));
 	if (json_integer_value(json_object_get(drift, "unplaced")) > 0) {
-		printf("%s of them have no eligible %s. Find their owners with `pinfold pin ls "
+		printf("%s of them have no eligible node. Find their owners with `pinfold pin ls "
 		       "CID --all-owners`, and the reason with `pinfold pin get ID --owner "
 		       "OWNER`:\n",
-		       member(in->mem, drift, "unplaced", "?"), node_word());
+		       member(in->mem, drift, "unplaced", "?"));
 		print_rows(&client, json_object_get(drift, "without_peer"), unplaced,
 			   ARRAY_LEN(unplaced));
 	}
@@ -408,11 +408,10 @@ enum exit_code cmd_rebalance(struct invocation *in)
 		printf("Rebalance started. Follow it with `pinfold drift`.\n");
 	else
 		printf("%s would move, of %s%s\n",
-		       printed_count((uint64_t)json_integer_value(json_object_get(reply, "moves")),
-				     "copy|copies")
+		       counted((uint64_t)json_integer_value(json_object_get(reply, "moves")),
+			       "copy|copies")
 			       .text,
-		       printed_count((uint64_t)json_integer_value(json_object_get(reply, "cids")),
-				     "CID")
+		       counted((uint64_t)json_integer_value(json_object_get(reply, "cids")), "CID")
 			       .text,
 		       json_is_false(json_object_get(reply, "complete"))
 			       ? "; the time limit was reached before all CIDs were checked"

@@ -467,7 +467,7 @@ static enum exit_code import_into(struct import *m, struct invocation *in, const
 
 static enum exit_code read_peers(const struct invocation *in, struct overrides *out)
 {
-	struct texts texts = given_all(in, "peer");
+	struct texts texts = given_all(in, "node");
 	struct peer_id id;
 	struct err err;
 

@@ -93,8 +93,8 @@ void print_risks(const json_t *risks)
 		printf("\n%s%s a single copy although another node could take one. Raise "
 		       "it with `pinfold pin replicate 2 --all-owners`.\n",
 		       json_is_true(json_object_get(risks, "estimated")) ? "About " : "",
-		       printed_count((uint64_t)json_integer_value(
-					     json_object_get(risks, "single_copy_pins")),
-				     "pin has|pins have")
+		       counted((uint64_t)json_integer_value(
+				       json_object_get(risks, "single_copy_pins")),
+			       "pin has|pins have")
 			       .text);
 }

@@ -10,22 +10,26 @@
 
 static const struct ask_member other_members[] = {
 	{ .option = "ttl", .name = "ttl", .kind = ASK_TEXT },
-	{ .option = "peer", .name = "allocations", .kind = ASK_TEXTS },
+	{ .option = "node", .name = "allocations", .kind = ASK_TEXTS },
 	{ .option = "mode", .name = "mode", .kind = ASK_TEXT },
 };
 
-static struct ask_member member_of(const struct pin_setting *s, struct arena *mem)
+static const char *flag_of(const struct pin_setting *s)
+{
+	if (s->bit == SETTING_REPLICAS)
+		return "copies";
+	return s->bit == SETTING_PEER_TAGS ? "node-tag" : s->option;
+}
+
+static struct ask_member member_of(const struct pin_setting *s)
 {
 	static const enum ask_kind kinds[] = {
 		[KIND_TEXT] = ASK_TEXT,       [KIND_PAIRS] = ASK_PAIRS,   [KIND_WORDS] = ASK_TEXTS,
 		[KIND_RANGE] = ASK_REPLICAS,  [KIND_NUMBER] = ASK_NUMBER, [KIND_TIME] = ASK_EXPIRES,
 		[KIND_ADDRESSES] = ASK_TEXTS, [KIND_SWITCH] = ASK_TEXT,
 	};
-	char *flag = arena_printf(mem, "%s", s->option);
 
-	for (char *at = flag; (at = strchr(at, '_'));)
-		*at = '-';
-	return (struct ask_member){ .option = flag, .name = s->name, .kind = kinds[s->kind] };
+	return (struct ask_member){ .option = flag_of(s), .name = s->name, .kind = kinds[s->kind] };
 }
 
 void pin_separate_urls(json_t *body)
@@ -46,7 +50,7 @@ void pin_separate_urls(json_t *body)
 enum exit_code pin_body(const struct invocation *in, json_t *body)
 {
 	FOR_EACH_SETTING (s, SETTINGS_ALL) {
-		const struct ask_member member = member_of(s, in->mem);
+		const struct ask_member member = member_of(s);
 		enum exit_code code = ask_build(in, &member, 1, body);
 
 		if (code)

@@ -18,7 +18,7 @@
 #define OUTCOME_UNKNOWN 504
 
 static const char *const filters[] = { "cid",   "status",         "name", "tag",     "before",
-				       "after", "expires-before", "peer", "contains" };
+				       "after", "expires-before", "node", "contains" };
 
 static bool is_filter(const char *option)
 {
@@ -46,7 +46,7 @@ bool pin_rm_is_by_filter(const struct invocation *in)
 static const char *repeated_filter(const struct invocation *in)
 {
 	static const char *const single[] = { "name",           "before", "after",
-					      "expires-before", "peer",   "contains" };
+					      "expires-before", "node",   "contains" };
 
 	for (size_t i = 0; i < ARRAY_LEN(single); i++) {
 		size_t times = 0;

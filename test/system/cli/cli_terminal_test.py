@@ -58,7 +58,7 @@ class Terminal(servers.Story):
         self.assertRegex(nodes, "NODE +STATE +MODE +COPIES")
         self.assertLessEqual(max(map(len, nodes.splitlines())), 80)
         self.assertIn("1 of 2, at least 1", self.shown("pin", "get", self.cid, "--owner", "acme"))
-        self.assertRegex(self.p.cli("peer", "ls").stdout, "NO +PEER +NAME +ZONE +TAGS +STATE +WISH +COPIES")
+        self.assertRegex(self.p.cli("peer", "ls").stdout, "NO +NODE +NAME +ZONE +TAGS +STATE +MODE +COPIES")
         self.assertIn(" 1/1-2 ", self.p.cli("pin", "ls", "--owner", "acme").stdout)
 
     def test_invoices_keep_their_dates_whole(self):
@@ -73,7 +73,7 @@ class Terminal(servers.Story):
     def test_owners_are_listed_with_their_usage(self):
         self.p.cli("owner", "set", "acme", "--max-pins", "9", "--max-bytes", "1GiB")
         until(lambda: re.search(r"acme .* 1 +9 +7 B +1.0 GiB", self.shown("owner", "ls")), "the usage is shown", 10)
-        self.assertRegex(self.p.cli("owner", "ls").stdout, "OWNER +DISABLED +REPLICAS .* GATEWAY\n")
+        self.assertRegex(self.p.cli("owner", "ls").stdout, "OWNER +DISABLED +COPIES .* PINS +MAX PINS .* GATEWAY")
         listed = map(json.loads, self.p.cli("owner", "ls", "--json").stdout.splitlines())
         self.assertEqual(next(owner for owner in listed if owner["owner"] == "acme")["bytes"], 7)
 
@@ -163,10 +163,10 @@ class Terminal(servers.Story):
         for name in ("index.html", "café.txt", ".git"):
             (site / name).write_text(name)
         add = ("add", "-r", str(site), "--only-hash")
-        for text in (b"*.log\r\n" + "café.txt\r\n".encode("utf-16-le"), "*.log\ncafé.txt\n".encode("cp1252")):
-            rules.write_bytes(text)
-            self.assertIn("Line 2 is not text", self.p.cli(*add, "--ignore-rules-path", str(rules), code=2).stderr)
-        rules.write_bytes("*.log\r\ncafé.txt\r\n".encode("utf-16"))
+        for encoding, problem in (("utf-16", "iconv -f UTF-16"), ("cp1252", "Line 2 is not UTF-8")):
+            rules.write_text("*.log\ncafé.txt\n", encoding=encoding)
+            self.assertIn(problem, self.p.cli(*add, "--ignore-rules-path", str(rules), code=2).stderr)
+        rules.write_bytes("*.log\r\ncafé.txt\r\n".encode("utf-8-sig"))
         said = self.p.cli(*add, "--ignore-rules-path", str(rules), "--ignore", "site/a", "--ignore", ".git").stderr
         self.assertRegex(said, "(?s)--ignore site/a matched nothing.*1 ignored entry.*café.txt")
         self.assertEqual(said.count("matched nothing"), 1)

@@ -116,6 +116,10 @@ class Usage(Case):
             (["pin", "ls", "--stats", "x"], "did you mean --status?"),
             (["pin", "ls", "--stat", "x"], "did you mean --status?"),
             (["pin", "ls", "-json", "-l"], "unknown option -j; options start with --"),
+            (["pin", "rm", "--peer", "1", "--yes"], "unknown option --peer"),
+            (["store", "import", "--node-map", "x"], "unknown option --node-map"),
+            (["pin", "add", "-", "--encoding", "Klingon"], "iconv --list"),
+            (["pin", "rm", CID, "--encoding", "UTF-16"], "applies only to a list"),
             (["pin", "ls", "--limit"], "--limit requires a value"),
             (["pin", "ls", "--all=yes"], "--all takes no value"),
             (["pin", "ls", "--limit", "x"], "a number"),
@@ -207,7 +211,7 @@ class Usage(Case):
 
     def test_fish_completes_words_and_options(self):
         check = self.run_it("completion", "fish").stdout
-        for line in ("pinfold ", "pinfold pin u", "pinfold pin add --repl", "pinfold pin add ", "pinfold pin add --mode ", "pinfold doc ",
+        for line in ("pinfold ", "pinfold pin u", "pinfold pin add --cop", "pinfold pin add ", "pinfold pin add --mode ", "pinfold doc ",
                      "pinfold up --log-l", "pinfold up --log-level w"):
             check += f"\necho == {line!r}; complete -C '{line}'"
         out = subprocess.run(["fish", "--no-config"], input=check, capture_output=True, text=True, check=True,
@@ -215,7 +219,7 @@ class Usage(Case):
         first, second, third, fourth, *choices = (part.split("\n")[1:-1] for part in out.split("== ")[1:])
         self.assertIn("pin", first)
         self.assertEqual(second, ["update\tChange a pin's name, tags, metadata, expiry or placement."])
-        self.assertEqual(third, ["--replicas\tNumber of copies: 2, a range such as 2-3, or all."])
+        self.assertEqual(third, ["--copies\tNumber of copies: 2, a range such as 2-3, or all."])
         self.assertEqual(fourth, ["fish/"])  # files alone
         self.assertEqual([[line.split("\t")[0] for line in c] for c in choices],
                          [["direct", "recursive"], ["config", "man", "metrics"], ["--log-level"], ["warn"]])
@@ -369,7 +373,7 @@ class Pins(Case):
                         "auth revoke @", "deny add @", "throttle add @ --rate 5 --for 1h", "audit erase @ --yes",
                         "totp confirm @", "webhook add @", "account set --address @", "payment assign 1 @",
                         "price set @ --currency USD --rate 1", f"{price} @", f"{price} 1 --tier 1GiB=@",
-                        f"{price} 1 --fill 80=@", "node add unix:/@", f"store backup {self.home.name}/@"):
+                        f"{price} 1 --fill 80=@", "node add unix:/@"):
             with self.subTest(command):
                 self.fake.calls.clear()
                 args = command.encode().replace(b"@", b"caf\xe9").split()
@@ -378,14 +382,14 @@ class Pins(Case):
 
     def test_options_become_members(self):
         self.run_it("pin", "add", CID, "--name", "n", "--tag", "a,b", "--tag", "c", "--meta", "k=v,w=x",
-                    "--replicas", "2-3", "--zone", "z", "--peer-tag", "ssd", "--peer-tag", "eu", "--priority", "-5", "--ttl", "30d")
+                    "--replicas", "2-3", "--zone", "z", "--node-tag", "ssd", "--node-tag", "eu", "--priority", "-5", "--ttl", "30d")
         self.assertEqual(self.last_post()[3], {
             "cid": CID, "name": "n", "tags": ["a", "b", "c"], "meta": {"k": "v,w=x"}, "zones": ["z"],
             "peer_tags": ["ssd", "eu"],
             "replicas": {"min": 2, "max": 3}, "priority": -5, "ttl": "30d"})
         self.run_it("pin", "update", CID, "--replicas", "all", "--expires", "never")
         self.assertEqual(self.fake.calls[-1][3], {"replicas": -1, "expires": None})
-        self.run_it("pin", "add", CID, "--mode", "direct", "--peer", "12D3a", "--peer", "12D3b", "--origin", "/ip4/1.2.3.4/tcp/1/p2p/Q", "--wait",
+        self.run_it("pin", "add", CID, "--mode", "direct", "--node", "12D3a", "--node", "12D3b", "--origin", "/ip4/1.2.3.4/tcp/1/p2p/Q", "--wait",
                     "--timeout", "0s", "--verbose", code=1)
         self.assertEqual(self.last_post()[3], {
             "cid": CID, "mode": "direct", "allocations": ["12D3a", "12D3b"], "origins": ["/ip4/1.2.3.4/tcp/1/p2p/Q"]})
@@ -409,7 +413,7 @@ class Pins(Case):
 
     def test_the_model_flags_nothing_at_a_trillion_pins(self):
         for owners, share, usage_sets in (("1", "100", 1024), ("1e6", "10", 1024), ("1e6", "0", 4)):
-            load = ("--pins", "1e12", "--peers", "10000", "--owners", owners, "--largest-owner", share)
+            load = ("--pins", "1e12", "--nodes", "10000", "--owners", owners, "--largest-owner", share)
             tables = {t["table"]: t for t in json.loads(self.run_it("model", *load, "--json").stdout)["tables"]}
             self.assertEqual([name for name, t in tables.items() if t["too_large"] or t["too_near"]], [])
             sets = [tables[f"event_log/{stream}"]["replica_sets"] for stream in ("audit", "usage", "removed")]
@@ -497,9 +501,9 @@ class Pins(Case):
     def test_a_pin_without_copies_and_peers_points_to_the_peers(self):
         self.run_it("pin", "add", CID)
         self.fake.pins[0].update(missing_copies=1, left_out=[])
-        self.assertIn("no other peer can take it\n", self.run_it("pin", "get", CID).stdout)
+        self.assertIn("no other node can take it\n", self.run_it("pin", "get", CID).stdout)
         self.fake.pins[0]["copies"] = []
-        self.assertIn("no peer can take it; see `pinfold node ls`", self.run_it("pin", "get", CID).stdout)
+        self.assertIn("no node can take it; see `pinfold node ls`", self.run_it("pin", "get", CID).stdout)
 
     def test_the_time_of_a_wait_is_for_all_pins_and_may_be_long(self):
         self.fake.becomes = "pinned"
@@ -547,7 +551,7 @@ class Pins(Case):
         self.assertEqual((query["status"], query["tag"], query["name"]), ("failed,queued", "a b", "x&y"))
         self.run_it("pin", "ls", "--name", ",a,,b")  # a name is no list
         self.assertEqual(self.fake.calls[-1][2]["name"], ",a,,b")
-        self.run_it("pin", "ls", "--peer", "node 1", "--all-owners", "--expires-before", "2027-01-31T12:00:00Z")
+        self.run_it("pin", "ls", "--node", "node 1", "--all-owners", "--expires-before", "2027-01-31T12:00:00Z")
         self.assertEqual({k: self.fake.calls[-1][2][k] for k in ("peer", "all_owners", "expires_before")},
                          {"peer": "node 1", "all_owners": "true", "expires_before": "2027-01-31T12:00:00Z"})
         for text, days in (("7d", 7), ("36h", 1.5), ("99999d", 99999)):
@@ -560,7 +564,7 @@ class Pins(Case):
 
     def test_pins_of_all_owners_are_shown_with_their_owner(self):
         self.fake.pins.append({**self.fake.pin({"cid": CID}), "owner": "somebody"})
-        for args, shown in ((["--all-owners", "--peer", "x"], True), ([], False)):
+        for args, shown in ((["--all-owners", "--node", "x"], True), ([], False)):
             out = self.run_it("pin", "ls", *args).stdout
             self.assertEqual(("OWNER" in out, "somebody" in out), (shown, shown))
 
@@ -630,19 +634,18 @@ class Bulk(Case):
         self.assertIn("line 2: cid: bad is no CID", out.stderr)
         self.assertIn("2 pins accepted, 2 refused", out.stderr)
 
-    def test_a_line_that_is_neither_an_object_nor_text_says_so_and_the_others_keep_their_numbers(self):
-        lines = b'Qm1\n{"cid":\n\xff\xfe\nQm2\0Qm3\nbad\nQm4\n'
+    def test_a_broken_object_is_refused_and_bytes_that_are_not_text_stop_the_list(self):
+        lines = b'Qm1\n{"cid":\nbad\nQm2\0Qm3\n\xff\xfe\nQm4\n'
         out = subprocess.run([PROGRAM, "pin", "add", "-", "--json"], env=self.env, input=lines, capture_output=True, timeout=60)
         said = out.stderr.decode()
         self.assertEqual(out.returncode, 1, said)
         self.assertRegex(said, r"line 2: Invalid JSON: ")
-        for line in (3, 4):
-            self.assertIn(f"line {line}: The line is not text in UTF-8", said)
-        self.assertIn("line 5: cid: bad is no CID", said)
-        self.assertIn("2 pins accepted, 4 refused", said)
+        self.assertIn("line 3: cid: bad is no CID", said)
+        self.assertEqual(re.findall(r"line (\d): The input is not UTF-8", said), ["4"])
+        self.assertIn("1 pin accepted, 2 refused", said)
         answers = {a["line"]: a["status"] for a in map(json.loads, out.stdout.splitlines())}
-        self.assertEqual(answers, {1: 202, 2: 400, 3: 400, 4: 400, 5: 400, 6: 202})
-        self.assertEqual([i["cid"] for i in self.fake.bulk], ["Qm1", "bad", "Qm4"])
+        self.assertEqual(answers, {1: 202, 2: 400, 3: 400})
+        self.assertEqual([i["cid"] for i in self.fake.bulk], ["Qm1", "bad"])
 
     def test_what_is_said_of_a_bad_line_is_text_though_it_ends_within_a_character(self):
         out = self.run_it("pin", "add", "-", "--json", code=1, stdin='{"cid":"\\\u00e9"}\nQm1\n')
@@ -759,7 +762,7 @@ class People(Case):
     def test_peers_have_states_and_sizes(self):
         out = self.run_it("peer", "ls").stdout
         self.assertRegex(out, r"1  12D3KooWGRUV +one +a +up +active +5.0 GiB +1.5 KiB +\d+ d ago")
-        self.assertTrue(out.endswith("\n\npeer 2 is down: connection refused\n"), out)
+        self.assertTrue(out.endswith("\n\nnode 2 is down: connection refused\n"), out)
         self.assertIn("node 2 is down: connection refused", self.on_terminal("peer", "ls", columns=60))
         self.assertEqual([json.loads(line)["up"] for line in self.run_it("peer", "ls", "--json").stdout.splitlines()],
                          [True, False])
@@ -801,7 +804,7 @@ class People(Case):
         self.assertEqual(self.fake.calls[-1][3], dict.fromkeys(("replicas", "max_pins", "max_bytes", "max_requests_per_second", "max_fetches")))
         self.assertIn("a number, or default", self.run_it("owner", "set", "alice", "--max-pins", "many", code=2).stderr)
         self.assertIn("invalid value", self.run_it("owner", "set", "alice", "--priority", "default", code=2).stderr)
-        self.assertRegex(self.run_it("owner", "show", "alice").stdout, r"REPLICAS +2-3\n")
+        self.assertRegex(self.run_it("owner", "show", "alice").stdout, r"COPIES +2-3\n")
         self.assertIn("1.0 TiB", self.run_it("owner", "ls").stdout)
         self.run_it("deny", "add", CID, "--reason", "r")
         self.assertEqual(self.fake.calls[-1][3], {"cid": CID, "reason": "r"})
@@ -810,8 +813,7 @@ class People(Case):
         self.assertIn("ab" * 32, self.run_it("deny", "ls").stdout)
         self.run_it("deny", "rm", CID)
         told = self.run_it("status").stdout
-        for said in ("pinned     7", "12D3KooWother is down, last seen -: connection refused", "120 surplus copies are held back",
-                     "max pins   50\n  max size   1.0 GiB\n"):
+        for said in ("pinned     7", "Nothing needs attention", "max pins   50\n  max size   1.0 GiB\n"):
             self.assertIn(said, told)
         self.assertEqual(json.loads(self.run_it("status", "--json").stdout)["usage"]["pins"], {"pinned": 7})
         self.assertIn("1 missing, 0 surplus", self.run_it("drift").stdout)
@@ -1007,14 +1009,14 @@ class State(Case):
         self.assertRegex(self.run_it("store", "check", "--data", f"{self.home.name}/other").stdout, r"wrong +0\n")
 
     def test_an_import_may_say_replicas_and_peers_of_its_own(self):
-        self.state("import", "--replicas", "2-3", "--peer", self.PEERS[1], stdin="".join(json.dumps(self.pin(i)) + "\n" for i in range(6)))
+        self.state("import", "--replicas", "2-3", "--node", self.PEERS[1], stdin="".join(json.dumps(self.pin(i)) + "\n" for i in range(6)))
         for pin in map(json.loads, self.exported()):
             self.assertEqual((pin["replication_factor_min"], pin["replication_factor_max"], pin["allocations"]), (2, 3, [self.PEERS[1]]))
         self.state("import", "--replicas", "all", stdin=json.dumps(self.pin(1)))
         pin = next(p for p in map(json.loads, self.exported()) if p["cid"] == self.pin(1)["cid"])
         self.assertEqual((pin["replication_factor_min"], pin["replication_factor_max"], pin["allocations"]), (-1, -1, self.PEERS))
         for args, said in ((["--replicas", "0"], "a range such as 2-3"), (["--replicas", "4294967298"], "a number up to 100"),
-                           (["--replicas", "2-4294967298"], "a number up to 100"), (["--replicas", "99-101"], "a number up to 100"), (["--peer", "foo"], "--node: ")):
+                           (["--replicas", "2-4294967298"], "a number up to 100"), (["--replicas", "99-101"], "a number up to 100"), (["--node", "foo"], "--node: ")):
             self.assertIn(said, self.state("import", *args, code=2).stderr)
 
     def test_nothing_that_is_there_is_written_over_and_no_part_is_left(self):

@@ -417,15 +417,15 @@ class Orders(Case):
         until(lambda: p.ask("GET", f"/v1/pins/{here}").json["pinned_copies"] == 1, "one copy is there")
         seen = p.ask("GET", f"/v1/pins/{here}").json
         self.assertEqual((seen["missing_copies"], seen["left_out"]), (2, []), "there is no other peer")
-        self.assertIn("2 more wanted, but no other peer can take them", p.cli("pin", "get", here).stdout)
+        self.assertIn("2 more wanted, but no other node can take them", p.cli("pin", "get", here).stdout)
         seen = p.ask("GET", f"/v1/pins/{away}").json
         self.assertEqual((seen["missing_copies"], seen["left_out"]), (1, [{"peer": peer, "reason": "wrong zone"}]))
         told = p.cli("pin", "get", away).stdout
-        self.assertIn("1 more wanted, but no peer can take it", told)
+        self.assertIn("1 more wanted, but no node can take it", told)
         self.assertRegex(told, f"{peer} +wrong zone")
         self.assertIn(f"0 of 1 copies; 1 more has no peer: {peer} wrong zone",
                       p.ask("GET", f"/pins/{away}").json["info"]["status_details"])
-        tagged = json.loads(p.cli("pin", "add", cid_of(4), "--peer-tag", "ssd", "--json").stdout)["id"]
+        tagged = json.loads(p.cli("pin", "add", cid_of(4), "--node-tag", "ssd", "--json").stdout)["id"]
         self.assertEqual(p.ask("GET", f"/v1/pins/{tagged}").json["left_out"], [{"peer": peer, "reason": "wrong tags"}])
         p.cli("peer", "set", peer, "--tag", "ssd")
         until(lambda: p.ask("GET", f"/v1/pins/{tagged}").json["status"] == "pinned", "it is where the tag is")

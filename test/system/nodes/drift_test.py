@@ -41,11 +41,11 @@ class Foreign(Story):
             self.assertEqual(set(told), {w for w in want if w[0] in peers})
         out = p.cli("drift", "--foreign").stdout.splitlines()
         self.assertEqual(len(out), 1 + len(want))
-        self.assertEqual(out[0].split(), ["CID", "PEER", "TYPE", "NAME"])
-        out = p.cli("drift", "--foreign", "--peer", TWO, "--json").stdout
+        self.assertEqual(out[0].split(), ["CID", "NODE", "TYPE", "NAME"])
+        out = p.cli("drift", "--foreign", "--node", TWO, "--json").stdout
         self.assertEqual(json.loads(out), {"peer": TWO, "peer_number": self.second, "cid": self.direct, "type": "recursive"})
         ask(self.two.port, "POST", f"/api/v0/pin/rm?arg={self.direct}")
-        out = p.cli("drift", "--foreign", "--peer", TWO)
+        out = p.cli("drift", "--foreign", "--node", TWO)
         self.assertEqual((out.stdout, out.stderr), ("", "no foreign pins\n"))
         self.assertEqual(self.one.pins(), held, "nothing was removed")
 
@@ -63,7 +63,7 @@ class Foreign(Story):
     def test_a_node_that_makes_its_list_for_long_is_waited_for(self):
         ask(self.two.port, "POST", f"/api/v0/pin/add?arg={self.direct}")
         self.two.fault("slow", on="pin/ls", ms=4500)
-        out = self.pinfold.cli("drift", "--foreign", "--peer", TWO, "--json", "--request-timeout", "3s")
+        out = self.pinfold.cli("drift", "--foreign", "--node", TWO, "--json", "--request-timeout", "3s")
         self.assertEqual(json.loads(out.stdout)["cid"], self.direct)
 
     def test_a_pin_whose_name_is_no_cid_is_told_as_the_node_tells_it(self):
@@ -76,7 +76,7 @@ class Foreign(Story):
         for query in ("?peer=nobody", "?peer=", f"?peer={ONE}&peer={TWO}"):
             self.assertEqual(p.ask("GET", FOREIGN + query).status, 400)
         self.assertEqual(p.ask("GET", FOREIGN, key=p.owner_key("tenant")).status, 403)
-        for args in (("--foreign", "--limit", "3"), ("--peer", ONE)):
+        for args in (("--foreign", "--limit", "3"), ("--node", ONE)):
             p.cli("drift", *args, code=2)
 
     def test_one_list_at_a_time_is_read_and_who_leaves_makes_room(self):
@@ -116,7 +116,7 @@ class Unplaced(Story):
         self.assertEqual((gauge("cluster_pin_desired"), gauge("cluster_pin_actual")), (3, 1))
         out = p.cli("drift").stdout
         self.assertIn("2 missing, 0 surplus", out)
-        self.assertRegex(out, rf"2 of them have no eligible peer[^\n]*\nCID +MISSING\n{cid} +2\n")
+        self.assertRegex(out, rf"2 of them have no eligible node[^\n]*\nCID +MISSING\n{cid} +2\n")
         p.cli("peer", "add", two.url)
         until(lambda: is_missing(1), "the new node takes one")
         until(lambda: gauge('cluster_pin_drifted{reason="missing"}') == 1, "so tells the gauge")

@@ -110,7 +110,7 @@ class Operations(WithNodes):
         p.cli("key", "revoke", key["id"])
         self.assertEqual(p.ask("GET", "/pins", key=rotated).status, 401)
         self.assertRegex(p.cli("owner", "set", "alice", "--max-pins", "5").stdout, r"MAX PINS +5\nMAX BYTES +unlimited")
-        self.assertNotIn("0 B", p.cli("owner", "ls").stdout)
+        self.assertRegex(p.cli("owner", "ls").stdout, r"\nalice .* 5 +0 B +unlimited ")
         p.cli("deny", "add", "-", stdin=cid_of("bulk"))
         p.cli("deny", "add", cid_of("one"))
         p.cli("deny", "rm", cid_of("one"))
@@ -155,7 +155,7 @@ class Operations(WithNodes):
         p.pin(cid_of(2))
         until(lambda: "attic" in p.cli("drift").stdout, "the missing copy is listed")
         self.assertNotIn(IDS[0], p.cli("drift").stdout)
-        self.assertRegex(p.cli("pin", "get", nowhere).stdout, r"EXCLUDED PEER.*\nattic ")
+        self.assertRegex(p.cli("pin", "get", nowhere).stdout, r"EXCLUDED NODE.*\nattic ")
 
     def test_display_controls_are_escaped(self):
         p = self.serve(1)
