@@ -18,7 +18,7 @@
 #define JOB_REASON_MAX   400  /* bytes */
 #define JOB_LONG_US      (15 * US_PER_MIN)
 
-/* The jobs that have an item or a remedy of their own.  Processes of different releases exchange these names. */
+/* The jobs that have an item or a remedy of their own.  Processes exchange these names. */
 #define JOB_WRITE                "write test"
 #define JOB_COMMAND              "Kubo command"
 #define JOB_COLLECTION           "garbage collection"

@@ -17,7 +17,7 @@ void v1_write_checks(struct json_writer *w, const struct node_findings *findings
 				      check != NODE_CHECK_REACHABILITY &&
 				      check != NODE_CHECK_PROVIDING;
 
-		if (is_newer && !is_stored) /* earlier releases lack it */
+		if (is_newer && !is_stored) /* the stored findings predate this check */
 			continue;
 		json_begin_object(w);
 		json_key_cstr(w, "check", node_check_name(check));
