@@ -16,6 +16,7 @@ export class ApiError extends Error {
       (status ? `The server answered with status ${status}.` : 'The server cannot be reached.'));
     this.status = status;
     this.code = problem.code;
+    this.subcode = problem.subcode;
   }
 }
 

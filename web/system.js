@@ -8,7 +8,6 @@ import { badge, card, empty, facts, notice, pageHeader, table } from './widgets.
 /** @typedef {Schemas['System']} System */
 
 const POLL_MS = 5000;
-const NO_DATABASE = 'the database is unreachable';
 
 /** @param {{version?: string}} part */
 const version = (part) => part.version ?? 'Unknown';
@@ -62,7 +61,7 @@ export const systemPage = ({ signal }) => [
       const system = await get('/v1/system', signal);
       return h('div', { class: 'stack' }, [servers, workers, database, nats].map((part) => part(system)));
     } catch (error) {
-      if (!(error instanceof ApiError) || !error.message.includes(NO_DATABASE)) throw error;
+      if (!(error instanceof ApiError) || error.subcode !== 'no_database') throw error;
       return h('div', { class: 'stack' }, lostDatabase());
     }
   }, POLL_MS).element,

@@ -10,6 +10,7 @@ bool err_set_at(struct err *err, enum err_code code, const char *file, int line,
 	va_list ap;
 
 	err->code = code;
+	err->cause = ERR_CAUSE_NONE;
 	err->file = file;
 	err->line = line;
 	va_start(ap, fmt);

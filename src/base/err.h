@@ -30,9 +30,23 @@ enum err_code { /* named by remedy, not by cause */
 		ERR_INTERNAL,    /* a bug or an unexpected errno */
 };
 
+/* Tells apart the few errors of one code on which a caller acts differently.  No caller looks at the
+ * text for that.  Workers send these numbers to servers, so they never change. */
+enum err_cause {
+	ERR_CAUSE_NONE = 0,
+	ERR_CAUSE_NODE_FAULT = 1,        /* a Kubo node also fails with Pinfold's own input */
+	ERR_CAUSE_NODE_GUARD = 2,        /* the node's access control or a proxy refuses the call */
+	ERR_CAUSE_NODE_PROXY_STALL = 3,  /* a proxy stops passing an upload on to the node */
+	ERR_CAUSE_NODE_REFUSAL = 4,      /* either of those two, after the command has been named */
+	ERR_CAUSE_REQUEST_TOO_LARGE = 5, /* a proxy refuses the size of a gRPC request */
+	ERR_CAUSE_READ_TIMEOUT = 6,      /* the database's replicas did not answer a read in time */
+	ERR_CAUSE_CAR_MISMATCH = 7, /* a CAR does not start with the blocks that a client has */
+};
+
 struct err {
 	enum err_code code;
-	const char *file; /* where it was raised first; static storage */
+	enum err_cause cause; /* err_set() clears it */
+	const char *file;     /* where it was raised first; static storage */
 	int line;
 	char text[240]; /* "put pin bafy...: no space left on device"; cut if longer */
 };
@@ -44,13 +58,20 @@ struct err {
 bool err_set_at(struct err *err, enum err_code code, const char *file, int line, const char *fmt,
 		...) PRINTF(5, 6);
 
-/* Puts "`fmt`: " before the text of an err that is set; code and place stay. */
+/* Puts "`fmt`: " before the text of an err that is set; code, cause and place stay. */
 #define err_wrap(err, ...) err_false((err_wrap)((err), __VA_ARGS__))
 bool(err_wrap)(struct err *err, const char *fmt, ...) PRINTF(2, 3);
 
 /* Shows compilers and static analyzers that both macros yield false. */
 static inline bool err_false(bool result UNUSED)
 {
+	return false;
+}
+
+/* Gives a cause to an err that is set, and returns false. */
+static inline bool err_because(struct err *err, enum err_cause cause)
+{
+	err->cause = cause;
 	return false;
 }
 

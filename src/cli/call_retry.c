@@ -38,24 +38,23 @@ bool call_is_refusal(const struct call_attempt *attempt)
 	return status / 100 == 4 || status == 501;
 }
 
-static bool key_is_unsupported(const struct call_attempt *attempt)
+static bool has_subcode(const struct call_attempt *attempt, const char *subcode)
 {
-	return attempt->has_key && attempt->http.status == 400 &&
-	       strstr(attempt->detail, "support Idempotency-Key");
+	return attempt->subcode && strcmp(attempt->subcode, subcode) == 0;
 }
 
 bool call_secret_is_lost(const struct call_attempt *attempt)
 {
-	if (!attempt->has_key || attempt->http.status != 409)
-		return false;
-	return strstr(attempt->detail, "idempotency key") && strstr(attempt->detail, "a secret");
+	return has_subcode(attempt, "secret_not_replayed");
 }
 
 /* A full disk has no room for the key, but an order such as a garbage collection needs none. */
 static bool fails_for_its_key(const struct call_attempt *attempt)
 {
-	return key_is_unsupported(attempt) ||
-	       (attempt->has_key && strcmp(attempt->code, "no_space") == 0);
+	if (!attempt->has_key)
+		return false;
+	return has_subcode(attempt, "idempotency_key_unsupported") ||
+	       strcmp(attempt->code, "no_space") == 0;
 }
 
 static bool may_be_other_service(const struct call_attempt *attempt)

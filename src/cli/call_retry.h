@@ -13,6 +13,7 @@ enum call_effect {
 struct call_attempt {
 	struct http_attempt http;
 	const char *code, *detail; /* of Pinfold's refusal; empty: it is none */
+	const char *subcode;       /* of that refusal; NULL: it has none */
 	bool has_key;
 	bool was_sent_whole;
 	bool server_has_replied; /* to an earlier request of this command */

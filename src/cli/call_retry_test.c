@@ -70,7 +70,7 @@ static void a_key_is_dropped_only_while_nothing_can_have_happened(void **state U
 					   reply(507, "no_space", CALL_KEYED) };
 	const struct call_attempt lost = reply(503, "", CALL_ONCE);
 
-	refusals[0].detail = "this route does not support Idempotency-Key";
+	refusals[0].subcode = "idempotency_key_unsupported";
 	for (size_t i = 0; i < ARRAY_LEN(refusals); i++) {
 		struct call_history fresh = { .effect = CALL_KEYED };
 		struct call_history unsure = { .effect = CALL_KEYED, .may_be_done = true };
@@ -124,7 +124,7 @@ static void a_secret_that_is_not_replayed_shows_that_the_change_was_made(void **
 	struct call_attempt last = reply(409, "conflict", CALL_KEYED);
 	struct call_history history = { .effect = CALL_KEYED };
 
-	last.detail = "the reply to this idempotency key had a secret";
+	last.subcode = "secret_not_replayed";
 	assert_int_equal(call_retry_decide(&history, &last), CALL_ENDS);
 	assert_true(history.may_be_done);
 }

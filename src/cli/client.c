@@ -143,16 +143,10 @@ static size_t take_reply(char *bytes, size_t size, size_t n, void *ctx)
 	return size * n;
 }
 
-/* The server speaks only of its last step, so its assurance does not hold for the request. */
-static const char *without_assurance(const char *detail, struct arena *mem)
+/* The details of these codes say that nothing was changed, which holds only for the server's last step. */
+static bool gives_assurance(const char *code)
 {
-	static const char assurance[] = "nothing was changed";
-	const char *at = strstr(detail, assurance);
-
-	if (!at)
-		return detail;
-	return arena_printf(mem, "%.*sthe request failed%s", (int)(at - detail), detail,
-			    at + strlen(assurance));
+	return strcmp(code, "unavailable") == 0 || strcmp(code, "no_space") == 0;
 }
 
 static enum exit_code refused(struct client *client, long status, struct slice body)
@@ -160,11 +154,14 @@ static enum exit_code refused(struct client *client, long status, struct slice b
 	CLEANUP(json) json_t *problem = json_loadb((const char *)body.ptr, body.len, 0, NULL);
 	struct arena *mem = client->in->mem;
 	const char *detail = member(mem, problem, "detail", member(mem, problem, "title", ""));
-	bool step_up = strcmp(member(mem, problem, "code", ""), "step_up_required") == 0;
+	const char *code = member(mem, problem, "code", "no code");
+	bool step_up = strcmp(code, "step_up_required") == 0;
 	bool rejected = status == 401 && !step_up;
 
-	if (client->may_be_done)
-		detail = without_assurance(detail, mem);
+	if (client->may_be_done && gives_assurance(code)) {
+		detail = member(mem, problem, "title", "the request failed");
+		code = member(mem, problem, "subcode", code);
+	}
 	client->refusal = *detail ? detail : "the request was refused";
 	if (rejected)
 		fprintf(stderr, "pinfold: %s rejected the %s", client->base,
@@ -173,7 +170,7 @@ static enum exit_code refused(struct client *client, long status, struct slice b
 								  : "API key");
 	else
 		fprintf(stderr, "pinfold: %s", client->refusal);
-	fprintf(stderr, " (%s, HTTP %ld)\n", member(mem, problem, "code", "no code"), status);
+	fprintf(stderr, " (%s, HTTP %ld)\n", code, status);
 	if (step_up)
 		fputs("Run `pinfold login`, with --code if you use TOTP.\n", stderr);
 	if (rejected && client->resume)
@@ -187,6 +184,14 @@ static enum exit_code refused(struct client *client, long status, struct slice b
 		fputs("The key in admin.key was revoked. Restart the server to create a new one.\n",
 		      stderr);
 	return EXIT_FAILED;
+}
+
+bool client_refusal_has(struct slice refusal, const char *name, const char *value)
+{
+	CLEANUP(json) json_t *problem = json_loadb((const char *)refusal.ptr, refusal.len, 0, NULL);
+	const char *text = json_string_value(json_object_get(problem, name));
+
+	return text && strcmp(text, value) == 0;
 }
 
 static enum exit_code unreached(struct client *client, CURLcode code)

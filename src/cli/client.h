@@ -168,6 +168,9 @@ struct http_attempt client_attempt(const struct client *client, CURLcode sent);
 /* What to say of a finished call: transport failure, or the problem in `body`. */
 enum exit_code client_outcome(struct client *client, CURLcode code, struct slice body);
 
+/* Whether the body of a refusal has this value in its member `name`, such as "code" or "subcode". */
+bool client_refusal_has(struct slice refusal, const char *name, const char *value);
+
 /* `text` with everything escaped that has a meaning in a path or query; in the arena. */
 const char *client_escape(struct client *client, const char *text);
 

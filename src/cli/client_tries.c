@@ -74,6 +74,7 @@ static enum call_next record(struct client_tries *tries, CURLcode sent, struct s
 		.http = http,
 		.code = member(client->in->mem, problem, "code", ""),
 		.detail = member(client->in->mem, problem, "detail", ""),
+		.subcode = member(client->in->mem, problem, "subcode", NULL),
 		.has_key = tries->key != NULL,
 		.was_sent_whole = header_bytes > 0, /* as far as is known */
 		.server_has_replied = client->has_had_reply,

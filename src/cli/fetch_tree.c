@@ -192,15 +192,6 @@ static struct http_attempt request(struct fetching *f, struct buf *refusal)
 			    (struct receive_taker){ .take = take_bytes, .ctx = f }, refusal);
 }
 
-static bool is_refused_as(struct slice refusal, const char *code, const char *detail)
-{
-	CLEANUP(json) json_t *problem = json_loadb((const char *)refusal.ptr, refusal.len, 0, NULL);
-	const char *is = json_string_value(json_object_get(problem, "code"));
-	const char *why = json_string_value(json_object_get(problem, "detail"));
-
-	return is && why && strcmp(is, code) == 0 && strstr(why, detail);
-}
-
 /* False unless the refusal concerns only the wanted block.  A single file with a gap is not skipped, so
  * that a later run can continue it. */
 static bool skip_refused(struct fetching *f, struct slice refusal, struct arena *mem)
@@ -209,7 +200,7 @@ static bool skip_refused(struct fetching *f, struct slice refusal, struct arena 
 	CLEANUP(json) json_t *problem = NULL;
 	char cid[CID_TEXT_MAX];
 
-	if (is_refused_as(refusal, "denied", "")) {
+	if (client_refusal_has(refusal, "code", "denied")) {
 		skip_wanted(f, want->role == WALK_PART ? "a part of it is on the deny list"
 						       : "it is on the deny list");
 		return true;
@@ -217,7 +208,7 @@ static bool skip_refused(struct fetching *f, struct slice refusal, struct arena 
 	if (want->kind != WALK_WANT || (want->path.len == 0 && want->role != WALK_SHARD))
 		return false;
 	cid_text(&want->cid, 0, cid);
-	if (!is_refused_as(refusal, "conflict", cid))
+	if (strcmp(client_reply_header(f->s->receiver.client, "Pinfold-Missing-Block"), cid) != 0)
 		return false;
 	problem = json_loadb((const char *)refusal.ptr, refusal.len, 0, NULL);
 	f->has_gaps = true;

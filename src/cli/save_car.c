@@ -121,8 +121,7 @@ static struct http_attempt request(struct car_file *f, const char *route, struct
 	refusal->len = 0;
 	last = receive_once(client, route, (struct receive_taker){ .take = take_bytes, .ctx = f },
 			    refusal);
-	f->is_other_car = refusal->len > 0 &&
-			   memmem(refusal->ptr, refusal->len, "after: ", strlen("after: "));
+	f->is_other_car = client_refusal_has(buf_slice(refusal), "subcode", "car_mismatch");
 	if (last.code == CURLE_OK && car_blocks_has_rest(&f->in))
 		last.code = CURLE_PARTIAL_FILE;
 	return last;

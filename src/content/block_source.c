@@ -54,7 +54,7 @@ bool block_source_fail_over(struct block_source *s, struct err *err)
 	return block_source_link(s, err);
 }
 
-/* `pinfold get` skips a block only if the error names it. */
+/* `pinfold get` skips a block only if the reply names it. */
 static bool fail_over_for(struct block_source *s, const struct cid *cid, struct err *err)
 {
 	char text[CID_TEXT_MAX];
@@ -63,6 +63,7 @@ static bool fail_over_for(struct block_source *s, const struct cid *cid, struct 
 		return true;
 	if (s->fault != CONTENT_ABSENT)
 		return false;
+	s->missing = *cid;
 	cid_text(cid, 0, text);
 	return err_set(err, ERR_CORRUPT, "no node has a whole copy: block %s %s", text,
 		       s->failover.met_damage ? "is corrupt or missing" : "has not arrived");

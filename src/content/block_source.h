@@ -28,6 +28,8 @@ struct block_source {
 	struct failover failover;
 	struct store *store; /* has the deny list; NULL if that is not in use */
 	enum content_fault fault;
+	struct cid
+		missing; /* with CONTENT_ABSENT, the block if it is known; otherwise its `len` is 0 */
 
 	/* Private, and zeroed at first. */
 	struct deny_batch deny;
@@ -71,6 +73,7 @@ bool block_source_fail_over(struct block_source *s, struct err *err) MUST_CHECK;
 static inline bool block_source_fail(struct block_source *s, enum content_fault fault)
 {
 	s->fault = fault;
+	s->missing.len = 0;
 	return false;
 }
 

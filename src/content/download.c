@@ -33,6 +33,11 @@ enum content_fault download_fault(const struct download *d)
 	return d->source.fault;
 }
 
+const struct cid *download_missing_block(const struct download *d)
+{
+	return d->source.missing.len > 0 ? &d->source.missing : NULL;
+}
+
 bool download_find(struct download *d, const struct cid *root, struct slice path,
 		   struct dag_node *out, struct err *err)
 {

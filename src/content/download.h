@@ -69,5 +69,8 @@ bool download_read(struct download *d, struct buf *out, bool *end, struct err *e
 /* The cause of the last failure. */
 enum content_fault download_fault(const struct download *d);
 
+/* After CONTENT_ABSENT, the block that no holder has; NULL if the failure concerns no single block. */
+const struct cid *download_missing_block(const struct download *d);
+
 /* Whether a node has answered a command that interprets the content with an error, which the content may have caused. */
 bool download_suspects_content(const struct download *d);

@@ -32,6 +32,7 @@ static bool next_block(struct download *d, const struct car_block **out, struct 
 	if (!car_position_eq(&d->read,
 			     &d->part.after)) { /* the client's claim, so no node is to blame */
 		err_set(err, ERR_INVALID, "after: the CAR does not start with these blocks");
+		err->cause = ERR_CAUSE_CAR_MISMATCH;
 		return block_source_fail(&d->source, CONTENT_MALFORMED);
 	}
 	return !*out || block_source_screen(&d->source, &(*out)->cid, err);

@@ -217,7 +217,7 @@ bool upload_blame_node(struct upload *u, const struct err *err)
 		u->node_failed = true;
 		return upload_refuse(u, UPLOAD_NODE_REFUSED, arena_printf(u->mem, "%s", err->text));
 	}
-	if (err->code == ERR_UNAVAILABLE && slice_starts_with(slice_str(err->text), NODE_FAULT)) {
+	if (err->cause == ERR_CAUSE_NODE_FAULT) {
 		u->node_failed = true;
 		return upload_refuse(u, UPLOAD_UNAVAILABLE,
 				     arena_printf(u->mem, "%s; a retry prefers another node",

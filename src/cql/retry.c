@@ -103,6 +103,8 @@ static enum cql_next give_up(const struct cql_try *t, enum err_code code, struct
 			SLICE_FMT(e->message));
 	else
 		err_set(err, code, "%s: %.*s", name_of(t), SLICE_FMT(e->message));
+	if (t->fate == CQL_REFUSED && e->code == CQL_READ_TIMEOUT)
+		err->cause = ERR_CAUSE_READ_TIMEOUT;
 	return CQL_GIVE_UP;
 }
 

@@ -11,8 +11,7 @@
 #include "grpc/channel.h"
 #include "net/url.h"
 
-#define IDLE_MAX  8 /* connections that are kept */
-#define TOO_LARGE "a proxy refused the request as too large (HTTP status 413); raise its body limit"
+#define IDLE_MAX 8 /* connections that are kept */
 
 struct grpc_client {
 	struct arena *mem;
@@ -180,7 +179,10 @@ static void *decode(const struct grpc_unary *call, const struct channel_reply *r
 	void *message = NULL;
 
 	if (reply->http_status == 413) {
-		err_set(err, ERR_INVALID, TOO_LARGE);
+		err_set(err, ERR_INVALID,
+			"a proxy refused the request as too large (HTTP status 413); raise its "
+			"body limit");
+		err_because(err, ERR_CAUSE_REQUEST_TOO_LARGE);
 	} else if (reply->grpc_status < 0) {
 		err_set(err, ERR_UNAVAILABLE, "the reply is not gRPC (HTTP status %u)",
 			reply->http_status);
@@ -220,5 +222,5 @@ void *grpc_invoke(struct grpc_client *client, const struct grpc_unary *call, str
 
 bool grpc_was_too_large(const struct err *err)
 {
-	return err->code == ERR_INVALID && strstr(err->text, TOO_LARGE);
+	return err->cause == ERR_CAUSE_REQUEST_TOO_LARGE;
 }

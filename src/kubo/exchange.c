@@ -396,6 +396,7 @@ static bool find_gateway(void *connection, struct arena *mem, const char **url, 
 	kubo_exchange_free(x);
 	if (!ok || !gateway_call_address(buf_slice(&reply), c->url, mem, url, err)) {
 		err->code = ERR_UNAVAILABLE;
+		err->cause = ERR_CAUSE_NONE; /* the gateway itself has refused nothing */
 		return err_wrap(err, "cannot find the node's gateway (set gateway_url)");
 	}
 	return true;

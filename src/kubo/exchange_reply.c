@@ -1,6 +1,5 @@
 #include "kubo/exchange_reply.h"
 
-#include <stdlib.h>
 #include <strings.h>
 
 #include "kubo/classify.h"
@@ -54,13 +53,16 @@ bool exchange_reply_end(const struct exchange_reply *reply, long status, const c
 		return (status == 200 && !broken) ||
 		       err_set(err, ERR_UNAVAILABLE, PREFIX "%s", broken ? broken : "no reply");
 	}
-	if (reply->error_body.len == 0)
-		return err_set(err, ERR_UNAVAILABLE, PREFIX STATUS "%ld", status);
-	reply_error_text(buf_slice(&reply->error_body), text);
-	/* 400 and 500 come from the command, and any other status from what guards it. */
-	if (status == 400 || status == 500)
-		return err_set(err, ERR_INVALID, PREFIX "%s", text);
-	return err_set(err, ERR_UNAVAILABLE, PREFIX "%s (" STATUS "%ld)", text, status);
+	if (reply->error_body.len == 0) {
+		err_set(err, ERR_UNAVAILABLE, PREFIX STATUS "%ld", status);
+	} else {
+		reply_error_text(buf_slice(&reply->error_body), text);
+		/* 400 and 500 come from the command, and any other status from what guards it. */
+		if (status == 400 || status == 500)
+			return err_set(err, ERR_INVALID, PREFIX "%s", text);
+		err_set(err, ERR_UNAVAILABLE, PREFIX "%s (" STATUS "%ld)", text, status);
+	}
+	return kubo_status_is_refusal(status) && err_because(err, ERR_CAUSE_NODE_GUARD);
 }
 
 const char *exchange_error_text(const struct err *err)
@@ -70,37 +72,27 @@ const char *exchange_error_text(const struct err *err)
 
 bool exchange_fail_as_held_up(struct err *err)
 {
-	return err_set(err, ERR_UNAVAILABLE,
-		       PROXY "stopped passing the upload on when Kubo began to answer; with nginx, "
-			     "keep proxy_request_buffering on and raise proxy_read_timeout");
-}
-
-/* Only the text of an error crosses the link to a worker.  0 if it names no status. */
-static long status_in(const char *text)
-{
-	const char *last = NULL;
-
-	if (!slice_starts_with(slice_str(text), PREFIX))
-		return 0;
-	for (const char *at = text; (at = strstr(at, STATUS)); at++)
-		last = at;
-	return last ? strtol(last + strlen(STATUS), NULL, 10) : 0;
+	err_set(err, ERR_UNAVAILABLE,
+		PROXY "stopped passing the upload on when Kubo began to answer; with nginx, "
+		      "keep proxy_request_buffering on and raise proxy_read_timeout");
+	return err_because(err, ERR_CAUSE_NODE_PROXY_STALL);
 }
 
 void exchange_name_refusal(const char *command_name, struct err *err)
 {
-	const struct err cause = *err;
-	const char *text = exchange_error_text(&cause);
+	const struct err first = *err;
+	const char *text = exchange_error_text(&first);
 
-	if (cause.code != ERR_UNAVAILABLE)
-		return;
-	if (slice_starts_with(slice_str(cause.text), REFUSES))
-		err->code = ERR_DENIED;
-	else if (slice_starts_with(slice_str(cause.text), PROXY))
+	if (first.cause == ERR_CAUSE_NODE_PROXY_STALL)
 		err_set(err, ERR_DENIED, REFUSES "%s: %s", command_name, text);
-	else if (kubo_status_is_refusal(status_in(cause.text)))
+	else if (first.cause == ERR_CAUSE_NODE_GUARD)
 		err_set(err, ERR_DENIED, REFUSES "%s: %s%s", command_name,
 			kubo_refusal_is_its_own(text) ? "" : PROXY "answers ", text);
+	else if (first.cause == ERR_CAUSE_NODE_REFUSAL) /* a remote worker has named it */
+		err->code = ERR_DENIED;
+	else
+		return;
+	err->cause = ERR_CAUSE_NODE_REFUSAL;
 }
 
 const char *exchange_refusal_cause(const struct err *err)

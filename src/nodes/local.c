@@ -127,6 +127,13 @@ static bool is_node_at_fault(const struct local_call *call)
 	return true;
 }
 
+static bool fail_as_faulty(const struct local_call *call, const char *remark, struct err *err)
+{
+	err_set(err, ERR_UNAVAILABLE, "the Kubo node has a fault and cannot run %s%s",
+		self_test_name(call->test), remark);
+	return err_because(err, ERR_CAUSE_NODE_FAULT);
+}
+
 /* The words of a node's own fault may name its files.  Operators find them in the attention list. */
 static void assign_blame(const struct local_call *call, struct err *err)
 {
@@ -139,8 +146,8 @@ static void assign_blame(const struct local_call *call, struct err *err)
 	if (call->test == SELF_TESTS || !self_test_doubts(outcome, err->text))
 		return;
 	if (is_node_at_fault(call)) {
-		err_set(err, ERR_UNAVAILABLE, NODE_FAULT "%s%s", self_test_name(call->test),
-			outcome == KUBO_DISK_FULL ? ", as its disk is or was full" : "");
+		fail_as_faulty(
+			call, outcome == KUBO_DISK_FULL ? ", as its disk is or was full" : "", err);
 	} else if (kubo_is_file_error(err->text)) { /* the test has used other files */
 		log_warn("node %u cannot use one of its files: %s", call->link->peer_no, err->text);
 		err_set(err, ERR_UNAVAILABLE, "the Kubo node cannot use one of its files");
@@ -154,7 +161,7 @@ static bool bears_silence(struct local_call *call, int64_t waited_us, struct err
 	if (call->test == SELF_TESTS || call->silent_us < SILENCE_US)
 		return true;
 	return !worker_note_silence(call->link->worker, call->link->peer_no, call->test) ||
-	       err_set(err, ERR_UNAVAILABLE, NODE_FAULT "%s", self_test_name(call->test));
+	       fail_as_faulty(call, "", err);
 }
 
 static bool step_call(struct node_call *base, struct kubo_step *step, struct err *err)

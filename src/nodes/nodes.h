@@ -80,12 +80,9 @@ bool node_call_open(struct node_link *link, const struct kubo_request *request,
 
 /* Sends and receives; see struct kubo_step.  Not after a failure, or once it is done.  The node is
  * read only as fast as the caller steps, so memory stays flat in both directions.  ERR_DENIED
- * if the node's credentials or a proxy refuse the command, as they will each time. */
+ * if the node's credentials or a proxy refuse the command, as they will each time.  ERR_CAUSE_NODE_FAULT
+ * if the command also fails with Pinfold's own input. */
 bool node_call_step(struct node_call *call, struct kubo_step *step, struct err *err) MUST_CHECK;
-
-/* Starts the text of an ERR_UNAVAILABLE if the command also fails with Pinfold's own input.  Only the code and the
- * text of an error cross the link to a worker. */
-#define NODE_FAULT "the Kubo node has a fault and cannot run "
 
 /* Aborts a call that is not done.  NULL is fine. */
 void node_call_free(struct node_call *call);

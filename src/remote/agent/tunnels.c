@@ -72,6 +72,7 @@ static void answer_if_due(struct tunnel *t)
 	t->answer.done = t->ended;
 	t->answer.refused = t->failure.code == ERR_INVALID;
 	t->answer.error = t->failure.text;
+	t->answer.cause = t->failure.cause;
 	t->all->answer(t->all->ctx, &t->answer);
 	t->answer_at = 0;
 	t->reply.len = 0;

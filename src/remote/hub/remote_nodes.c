@@ -143,9 +143,10 @@ static bool step_call(struct node_call *base, struct kubo_step *step, struct err
 	call->sending = answer->sending;
 	call->ended = answer->done;
 	buf_add_slice(step->reply, grpc_slice(answer->lines));
-	if (*answer->error)
-		return err_set(err, answer->refused ? ERR_INVALID : ERR_UNAVAILABLE, "%s",
-			       answer->error);
+	if (*answer->error) {
+		err_set(err, answer->refused ? ERR_INVALID : ERR_UNAVAILABLE, "%s", answer->error);
+		return err_because(err, (enum err_cause)answer->cause);
+	}
 	step->done = answer->done;
 	return true;
 }

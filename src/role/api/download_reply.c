@@ -264,8 +264,13 @@ static bool reply_unserved(const struct downloading *d, const struct err *why)
 	case CONTENT_DENIED:
 		return reply_error(d->c, API_DENIED, why->text);
 	case CONTENT_MALFORMED:
-		return reply_error(d->c, API_INVALID, why->text);
+		return reply_error(
+			d->c, why->cause == ERR_CAUSE_CAR_MISMATCH ? API_CAR_MISMATCH : API_INVALID,
+			why->text);
 	case CONTENT_ABSENT:
+		if (download_missing_block(d->download))
+			reply_header(d->c, "Pinfold-Missing-Block",
+				     text_of(download_missing_block(d->download), d->c->mem));
 		return reply_error(d->c, API_CONFLICT, why->text);
 	case CONTENT_NODES:
 		break;

@@ -1,5 +1,6 @@
 #include "role/api/errors.h"
 
+#include "net/readiness.h"
 #include "json/json_writer.h"
 
 static const struct row {
@@ -7,8 +8,9 @@ static const struct row {
 	const char *code;   /* /v1 */
 	const char *reason; /* /pins */
 	const char *title;
-	const char *detail; /* where there is nothing better to say */
-	const char *retry;  /* seconds, as text */
+	const char *detail;  /* where there is nothing better to say */
+	const char *retry;   /* seconds, as text */
+	const char *subcode; /* may be NULL */
 } rows[API_ERRORS] = {
 	[API_INVALID] = { 400, "invalid", "BAD_REQUEST", "Invalid request", "", NULL },
 	[API_TOO_BROAD] = { 400, "filter_too_broad", "FILTER_TOO_BROAD", "The filter is too broad",
@@ -66,6 +68,16 @@ static const struct row {
 			  NULL },
 	[API_NODE_REFUSED] = { 500, "node_refused", "INTERNAL_SERVER_ERROR",
 			       "A Kubo node refuses the call", "", NULL },
+	[API_KEY_UNSUPPORTED] = { 400, "invalid", "BAD_REQUEST", "Invalid request",
+				  "this route does not support Idempotency-Key",
+				  .subcode = "idempotency_key_unsupported" },
+	[API_SECRET_LOST] = { 409, "conflict", "CONFLICT", "Conflict with the current state", "",
+			      .subcode = "secret_not_replayed" },
+	[API_CAR_MISMATCH] = { 400, "invalid", "BAD_REQUEST", "Invalid request", "",
+			       .subcode = "car_mismatch" },
+	[API_NO_DATABASE] = { 503, "unavailable", "SERVICE_UNAVAILABLE", "Service unavailable",
+			      READINESS_NO_DATABASE "; nothing was changed", "5",
+			      .subcode = "no_database" },
 };
 
 unsigned api_error_status(enum api_error error)
@@ -158,6 +170,8 @@ static void write_problem(struct json_writer *w, const struct row *row, unsigned
 	if (*detail)
 		json_key_cstr(w, "detail", detail);
 	json_key_cstr(w, "code", row->code);
+	if (row->subcode)
+		json_key_cstr(w, "subcode", row->subcode);
 }
 
 const char *api_error_body(enum api_shape shape, enum api_error error, unsigned status,

@@ -44,8 +44,13 @@ enum api_error {
 	API_NO_SPACE,
 	API_NODE_REFUSED, /* 500, because clients and load balancers repeat a 502 */
 	API_NO_NODE,      /* 503 without Retry-After */
+	/* These share the status and the code of an error above, and add a subcode. */
+	API_KEY_UNSUPPORTED,
+	API_SECRET_LOST,
+	API_CAR_MISMATCH,
+	API_NO_DATABASE,
 };
-#define API_ERRORS 28
+#define API_ERRORS 32
 
 unsigned api_error_status(enum api_error error);   /* of HTTP */
 const char *api_error_code(enum api_error error);  /* "not_found": /v1 */

@@ -192,14 +192,14 @@ bool handle_once(struct call *c, struct err *err)
 	case OP_CLAIMED:
 		return run(c, &row, false, err);
 	case OP_TAKEN_OVER:
-		return secret ? reply_error(c, API_CONFLICT,
+		return secret ? reply_error(c, API_SECRET_LOST,
 					    "an earlier request with this idempotency key may "
 					    "already have created a secret, such as an API key; "
 					    "check for it, then use a new idempotency key")
 			      : run(c, &row, true, err);
 	case OP_REPLAY:
 		if (secret) /* this reply has no content, so it needs no further right */
-			return reply_error(c, API_CONFLICT,
+			return reply_error(c, API_SECRET_LOST,
 					   "the request with this idempotency key succeeded, but "
 					   "its reply contained a secret and cannot be replayed");
 		return may_replay(c, &row, &go, err) && (!go || reply_again(c, &row));

@@ -206,11 +206,12 @@ static enum api_shape shape_of(const struct api_listener *l, struct slice path)
 #define NUMBER_TEXT(macro) QUOTED(macro)
 
 /* Any origin may ask, but never with the console's cookie: see console/console.h. */
-static const char main_headers[] =
-	"Pinfold-Protocol: " NUMBER_TEXT(PINFOLD_PROTOCOL) "\r\n"
-	"Access-Control-Allow-Origin: *\r\n"
-	"Access-Control-Expose-Headers: Retry-After, X-RateLimit-Limit, X-RateLimit-Remaining, "
-	"X-RateLimit-Reset, Link, ETag, Idempotency-Replayed\r\n";
+static const char main_headers[] = "Pinfold-Protocol: " NUMBER_TEXT(
+	PINFOLD_PROTOCOL) "\r\n"
+			  "Access-Control-Allow-Origin: *\r\n"
+			  "Access-Control-Expose-Headers: Retry-After, X-RateLimit-Limit, "
+			  "X-RateLimit-Remaining, "
+			  "X-RateLimit-Reset, Link, ETag, Idempotency-Replayed\r\n";
 
 /* A request with an Origin needs a bearer token here: see credentials.c.  Vary keeps a page from
  * reading, out of the browser's cache, the reply to a request that had no Origin. */
@@ -276,8 +277,7 @@ static bool run_handler(struct call *c, struct err *err)
 		break;
 	case REPEAT_NEVER:
 		if (http_header_get(c->req, "Idempotency-Key"))
-			return reply_error(c, API_INVALID,
-					   "this route does not support Idempotency-Key");
+			return reply_error(c, API_KEY_UNSUPPORTED, "");
 		break;
 	case REPEAT_OWN:
 		break;
@@ -322,7 +322,7 @@ static bool refuse_without_database(struct call *c)
 	if (readiness_admit(c->api->options.readiness, c->res))
 		return false;
 	availability_fail(&c->counted);
-	return reply_error(c, API_UNAVAILABLE, READINESS_NO_DATABASE "; nothing was changed");
+	return reply_error(c, API_NO_DATABASE, "");
 }
 
 static bool run_after_wait(struct call *c, struct err *err)

@@ -199,10 +199,10 @@ struct worker_node { /* a copy, for status pages and metrics */
 /* The down_reason of a NODE_DUPLICATE that is not the same Kubo. */
 #define WORKER_CLONE_REASON "it has a known node's ID but not its pins, so it is another repository"
 
-/* Whether the node is ignored for that reason. */
+/* Whether the node is ignored for that reason.  No other duplicate has a down_reason. */
 static inline bool worker_node_is_clone(const struct worker_node *node)
 {
-	return node->state == NODE_DUPLICATE && strcmp(node->down_reason, WORKER_CLONE_REASON) == 0;
+	return node->state == NODE_DUPLICATE && *node->down_reason;
 }
 
 /* How many nodes worker_node_at() has. */

@@ -49,6 +49,6 @@ bool raw_time(struct cql *db, int64_t *wall_us, struct err *err)
 /* The client reports a server's read timeout as ERR_UNAVAILABLE, because nothing was changed. */
 bool raw_timed_out(const struct err *err)
 {
-	return err->code == ERR_TIMEOUT || (err->code == ERR_UNAVAILABLE &&
-					    strstr(err->text, cql_error_name(CQL_READ_TIMEOUT)));
+	return err->code == ERR_TIMEOUT ||
+	       (err->code == ERR_UNAVAILABLE && err->cause == ERR_CAUSE_READ_TIMEOUT);
 }

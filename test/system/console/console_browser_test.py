@@ -54,7 +54,7 @@ class Pages(ConsoleStory):
         self.see("rocksdb", self.card("Database"))
         self.see("not configured", self.card("NATS"))
         self.check("system")
-        refusal = {"detail": "the database is unreachable or has no quorum; nothing was changed"}
+        refusal = {"code": "unavailable", "subcode": "no_database"}
         self.page.route("**/v1/system", lambda route: route.fulfill(status=503, json=refusal))
         self.see("refuses all requests", self.card("Database"))
         expect(self.card("Servers")).to_have_count(0)
