@@ -185,7 +185,7 @@ class Packages(InDebianRoot):
 
     def test_compose_with_one_node(self):
         services = compose.services(
-            "one-node.yaml", {"http://kubo:5001": self.kubo.url, "0.0.0.0:9488": "127.0.0.1:0"})
+            "compose.yaml", {"http://kubo:5001": self.kubo.url, "0.0.0.0:9488": "127.0.0.1:0"})
         with contextlib.ExitStack() as stack:
             root = self.start_service(stack, services["pinfold"], free_port())
             self.assertEqual(root.run("stat -c %U /var/lib/pinfold/admin.key"), "pinfold\n")
