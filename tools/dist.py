@@ -132,6 +132,7 @@ def main() -> None:
         copy(path, tree / "lib" / path.name)
     add_shared_files(tree / "share")
     copy(ROOT / "tools/dist-readme.txt", tree / "README")
+    copy(ROOT / "CHANGELOG.md", tree / "CHANGELOG.md")
     add_peer(tree)
     add_compose(tree)
     add_notices(tree / "licenses", bundled | {path: package_of(path) for path in COMPILED_IN if path.exists()})

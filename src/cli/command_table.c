@@ -934,16 +934,12 @@ const struct command commands[] = {
 			 "Create a new keyspace to load a snapshot into. Nothing can open it until "
 			 "you run pinfold store mark-restored." } } },
 	{ "schema upgrade", "", "Upgrade the keyspace to the current schema version.",
-	  "Run it before you start servers of a new version. An upgrade that starts at schema "
-	  "version 4 copies every table: it locks the keyspace so that no server can start, and "
-	  "refuses to run while a server or an import is active. It verifies the copy before it "
-	  "switches, and keeps the old tables. Later upgrades only add tables, so old servers "
-	  "keep running. If it is interrupted, run it again.",
+	  "Stop all servers, standbys and peers first; it refuses while one of them holds a lease. "
+	  "It adds the tables and columns that are missing. From schema version 4 it copies and "
+	  "verifies every table, and keeps the old ones. If it is interrupted, run it again.",
 	  cmd_schema_upgrade, .takes = TAKES_CONFIG,
 	  .options = { { "drop-old", NULL, "Also drop the tables of schema version 4." },
-		       { "finish", NULL,
-			 "Declare that no server or standby of the previous release is left. They "
-			 "then refuse to start, and the features that they cannot read turn on." },
+		       { "finish", NULL, "Has no effect, because every upgrade is complete." },
 		       { "assume-stopped", NULL,
 			 "Declare that no server or import is running. Without this, a process "
 			 "that was killed blocks the upgrade for up to an hour." } } },

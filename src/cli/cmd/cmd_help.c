@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "base/metrics.h"
+#include "base/protocol_number.h"
 #include "cli/commands.h"
 #include "cli/commit.h"
 #include "cli/guess.h"
@@ -43,11 +44,13 @@ enum exit_code cmd_version(struct invocation *in)
 {
 	if (is_given(in, "json"))
 		printf("{\"version\":\"%s\",\"commit\":\"%s\",\"rocksdb_format\":%d,\"cql_schema\":"
-		       "%d}\n",
-		       PINFOLD_VERSION, source_commit, STORE_ROCKSDB_FORMAT, tables_newest);
+		       "%d,\"protocol\":%d}\n",
+		       PINFOLD_VERSION, source_commit, STORE_ROCKSDB_FORMAT, tables_newest,
+		       PINFOLD_PROTOCOL);
 	else /* one line, whose second word is the version */
-		printf("pinfold %s (commit %s, RocksDB format %d, CQL schema %d)\n",
-		       PINFOLD_VERSION, source_commit, STORE_ROCKSDB_FORMAT, tables_newest);
+		printf("pinfold %s (commit %s, RocksDB format %d, CQL schema %d, protocol %d)\n",
+		       PINFOLD_VERSION, source_commit, STORE_ROCKSDB_FORMAT, tables_newest,
+		       PINFOLD_PROTOCOL);
 	return EXIT_DONE;
 }
 

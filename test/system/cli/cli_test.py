@@ -40,10 +40,10 @@ class Version(unittest.TestCase):
         text = subprocess.check_output([PROGRAM, "version"], text=True)
         told = json.loads(subprocess.check_output([PROGRAM, "version", "--json"]))
         self.assertEqual(text, "pinfold {version} (commit {commit}, RocksDB format {rocksdb_format}, "
-                               "CQL schema {cql_schema})\n".format(**told))
+                               "CQL schema {cql_schema}, protocol {protocol})\n".format(**told))
         self.assertRegex(told["commit"], r"^([0-9a-f]{8,}(-dirty)?|unknown)$")
-        self.assertRegex((root / "docs/operating/upgrading.md").read_text(),
-                         r"\n\| {version} \|[^|]*\| {rocksdb_format} \| {cql_schema} \|".format(**told))
+        self.assertIn("RocksDB format {rocksdb_format}, CQL schema {cql_schema} and protocol {protocol}".format(**told),
+                      (root / "CHANGELOG.md").read_text())
 
 
 class Case(unittest.TestCase):
