@@ -11,15 +11,13 @@ class Released(servers.Story):
     def unpack(self, release=FIRST):
         return release.unpack(self.dir / self._testMethodName / release.commit)
 
-    def test_nothing_that_a_release_offered_is_missing(self):
+    def test_nothing_that_the_released_manual_shows_is_missing(self):
         p = self.unpack().start()
         self.addCleanup(p.stop)
         today = surface(servers.PROGRAM, p.ask("GET", "/v1/openapi.json").json, servers.ROOT)
-        for release in released.ALL:
-            with self.subTest(release.commit):
-                promised = set((release.dir / "surface.txt").read_text().splitlines())
-                self.assertGreater(len(promised), 1000)
-                self.assertEqual(sorted(promised - today), [])
+        promised = set(released.SURFACE.read_text().splitlines())
+        self.assertGreater(len(promised), 1000)
+        self.assertEqual(sorted(promised - today), [])
 
     def test_the_rocksdb_store_is_upgraded_and_whole(self):
         p = self.unpack().start()

@@ -3,15 +3,18 @@
 
 usage: documents_test.py RocksDb|SimulatedScylla|Cassandra
 
-The prefix Third selects eafb001b, Fourth selects ab974c57, and Fifth selects 30357931.
+The prefix Third selects eafb001b, Fourth selects ab974c57, Fifth selects 30357931, and Sixth selects b68b5379.
+Unfinished selects the keyspace of 430903fe after b68b5379 has used it.
 """
 
 import json
 import os
 import re
+import shutil
 import subprocess
 import time
 
+import copy_states
 import history
 import released
 import servers
@@ -21,7 +24,7 @@ from document_cases import Documents, Later
 from lost_found import entries
 from mail_server import PASSWORD, MailServer, text_of
 from payments import ask, clock_at, invoice_of, restart_at
-from released import FIFTH, FOURTH, KEYSPACE, OUR_CLIENT, THIRD
+from released import FIFTH, FOURTH, KEYSPACE, SIXTH, THIRD, UNFINISHED
 from servers import cid_of, until
 
 DOCUMENT_KINDS = os.environ.get("DOCUMENT_KINDS", servers.ROOT / "build/test/compat/document_kinds")
@@ -42,23 +45,24 @@ class RocksDb(Later, servers.Story):
 
 class Keyspace:
     store = "cql"
+    has_killed_process = False
 
     def load_into(self, directory, host, port):
-        self.client = client = servers.Referee(OUR_CLIENT, [host], port)
-        self.addCleanup(client.stop)
-        for statement in self.release.statements():
-            client.ask(statement)
+        self.client = self.release.load(self, host, port)
         self.database = database = {"scylla_hosts": host, "scylla_port": str(port), "scylla_keyspace": KEYSPACE}
         p = self.release.server(directory, "cql", store="scylla", **database)
-        p.cli("schema", "upgrade", "--data", str(p.dir), *flags(database), **clock_at(self.state["time"]))
+        if self.has_killed_process:
+            self.assertIn("--assume-stopped", self.upgrade(p, code=1).stderr)
+        self.upgrade(p, *["--assume-stopped"] * self.has_killed_process)
         return p
 
-    def test_the_replies_are_the_same_after_the_upgrade_is_finished(self):
-        p, clock = self.p, clock_at(self.state["time"])
-        options = ["--data", str(p.dir), *flags(self.database)]
-        p.cli("schema", "upgrade", "--finish", "--assume-stopped", *options, **clock)
-        self.assertNotIn("--finish", p.cli("schema", "upgrade", *options, **clock).stderr)
-        self.release.assert_same_replies(self, p.start(), self.store)
+    def upgrade(self, p, *args, code=0):
+        where = flags(self.database | {"data": p.dir})
+        return p.cli("schema", "upgrade", *args, *where, code=code, **clock_at(self.state["time"]))
+
+    def test_the_replies_are_the_same_after_a_repeated_upgrade_with_all_its_flags(self):
+        self.upgrade(self.p, "--finish", "--assume-stopped", "--drop-old")
+        self.release.assert_same_replies(self, self.p.start(), self.store)
 
     def stored_kinds(self):
         return [kind for [kind] in self.client.ask(f"SELECT kind FROM {KEYSPACE}.documents_v5")]
@@ -111,6 +115,9 @@ class ThirdCassandra(Third, Cassandra):
 class Fourth(Third):
     release = FOURTH
 
+    def other_lost_pins(self):
+        return []
+
     def test_traffic_removals_and_damage_still_apply(self):
         port, key, pins = servers.free_port(), self.state["keys"]["media"], self.state["media"]
         self.p.command += flags({"gateway_listen": f"127.0.0.1:{port}"})
@@ -130,7 +137,7 @@ class Fourth(Third):
 
         self.assertEqual([pin["id"] for pin in ask(p, "pin", "ls", "--lost", owner="media")], [pins["corrupt"]])
         lost = until(lambda: history.attention(p, "pins_lost"), "the lost pin is reported")
-        self.assertEqual([pin["id"] for pin in lost], [pins["corrupt"]])
+        self.assertCountEqual([pin["id"] for pin in lost], [pins["corrupt"], *self.other_lost_pins()])
         self.assertEqual(list(entries(p)), [cid_of("found")])
 
         refs = {pin["id"]: pin["ref"] for pin in p.ask("GET", "/v1/removed", key=key).json["pins"]}
@@ -257,6 +264,30 @@ class Fifth(Fourth):
         ask(p, "account", "set", "--email", "alice@example.org", owner="alice")
         self.assertEqual(smtp.await_one(f"Invoice {unsent['serial']} ")["X-RcptTo"], "alice@example.org")
 
+    def join_new_node(self, node):
+        """It takes the place of the recorded node."""
+        p = self.p
+        self.addCleanup(history.start_worker(p, "new", p.owner_key("ops", "worker"), node).kill)
+        until(lambda: p.ask("GET", f"/v1/peers/{node.id}").json.get("up"), "the new node is up")
+        p.cli("peer", "set", node.id, "--zone", "real")
+
+    def offsite_parts(self):
+        return {file: file.stat().st_mtime_ns for file in (self.p.dir.parent / "offsite").rglob("*.car")}
+
+    def test_the_offsite_copy_is_continued_and_its_records_are_not_taken_for_its_files(self):
+        kubos = servers.Kubos(self.p.dir.parent, 1)
+        self.addCleanup(kubos.stop)
+        [node] = kubos.nodes
+        self.use_offsite()
+        cid = node.put_block(b"docs 2")
+        [folder] = (self.p.dir.parent / "offsite").glob(f"*/content/{cid}")
+        shutil.rmtree(folder)
+        before, p = self.offsite_parts(), self.p.start()
+        self.join_new_node(node)
+        p.cli("peer", "rm", "real", "--lost")
+        until(lambda: list(folder.rglob("*.car")), "the deleted files are written again")
+        self.assertLessEqual(before.items(), self.offsite_parts().items(), "the others are not")
+
     def test_a_new_node_gets_content_from_the_offsite_copy_and_an_upload_link(self):
         studio, key = self.state["studio"], self.state["keys"]["studio"]
         kubos = servers.Kubos(self.p.dir.parent, 1)
@@ -266,12 +297,10 @@ class Fifth(Fourth):
         node.ipfs("pin", "add", f"--name=pinfold/{'f' * 26}", node.put_block(b"not acknowledged"))
         self.use_offsite()
         p = self.p.start()
-        self.addCleanup(history.start_worker(p, "new", p.owner_key("ops", "worker"), node).kill)
-        until(lambda: p.ask("GET", f"/v1/peers/{node.id}").json.get("up"), "the new node is up")
+        self.join_new_node(node)
         shared = json.dumps(until(lambda: history.attention(p, "nodes_shared"), "the other store is reported"))
         self.assertEqual((history.OTHER_STORE in shared, "f" * 26 in shared), (False, True))
 
-        p.cli("peer", "set", node.id, "--zone", "real")
         p.cli("peer", "rm", "real", "--lost")
         ask(p, "pin", "restore", "archived", owner="studio")
         for name, mode in (("docs 2", "recursive"), ("root only", "direct"), ("archived", "recursive")):
@@ -290,19 +319,23 @@ class Fifth(Fourth):
 
 
 class FifthRocksDb(Fifth, RocksDb):
+    offsite_cids = 7
+
     def test_the_offsite_copy_is_intact_and_its_backup_is_restored(self):
         self.use_offsite()
         p = self.release.server(self.p.dir.parent / "restored", self.store)
         self.addCleanup(p.kill)
         place = ("--data", str(p.dir), *flags(self.offsite))
         offline = {"key": False, "PINFOLD_SERVER": None, **history.BACKUP_KEY}
-        self.assertIn("7 CIDs intact, 0 damaged", p.cli("offsite", "check", *place, **offline).stdout)
+        checked = p.cli("offsite", "check", *place, **offline).stdout
+        self.assertIn(f"{self.offsite_cids} CIDs intact, 0 damaged", checked)
         p.cli("store", "restore", "--from-offsite", *place, **offline)
         self.assertEqual(ask(p.start(), "follow", "ls", owner="studio")[0]["name"], self.state["studio"]["docs"])
 
 
 class FifthKeyspace(Fifth):
     kinds_of_this_store = {"recount", "failing_jobs"}
+    has_killed_process = True
 
     def test_the_failing_job_of_a_crashed_process_is_reported(self):
         p = self.p.start()
@@ -316,6 +349,45 @@ class FifthSimulatedScylla(FifthKeyspace, SimulatedScylla):
 
 class FifthCassandra(FifthKeyspace, FourthCassandra):
     pass
+
+
+class Sixth(Fifth):
+    release = SIXTH
+
+    def other_lost_pins(self):
+        return [self.state["copy_states"][name] for name in copy_states.LOST_PINS]
+
+    def test_a_file_of_two_parts_comes_back_from_the_offsite_copy(self):
+        kubos = servers.Kubos(self.p.dir.parent, 1)
+        self.addCleanup(kubos.stop)
+        [node], cid = kubos.nodes, self.state["large"]["cid"]
+        self.use_offsite()
+        self.assertEqual(sum(cid in str(part) for part in self.offsite_parts()), 2)
+        self.p.start()
+        self.join_new_node(node)
+        self.p.cli("peer", "rm", "real", "--lost")
+        until(lambda: node.pinned(cid), "it is back")
+        self.assertTrue(node.rpc("cat", arg=cid, offline="true").body == history.LARGE)
+
+
+class SixthRocksDb(Sixth, FifthRocksDb):
+    offsite_cids = 8
+
+
+class SixthSimulatedScylla(Sixth, FifthSimulatedScylla):
+    pass
+
+
+class SixthCassandra(Sixth, FifthCassandra):
+    pass
+
+
+class UnfinishedSimulatedScylla(SimulatedScylla):
+    release = UNFINISHED
+
+
+class UnfinishedCassandra(Cassandra):
+    release = UNFINISHED
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ import shutil
 import subprocess
 import time
 
+import copy_states
 import payments
 import released
 import servers
@@ -37,10 +38,17 @@ FIFTH_KINDS = FOURTH_KINDS | set(
     """cancelled_month offsite offsite_opt_out offsite_order offsite_status origin_status other_store site_key
     undelivered_mail upload_link""".split()
 )
-KINDS = {"430903fe": SECOND_KINDS, "eafb001b": THIRD_KINDS, "ab974c57": FOURTH_KINDS, "30357931": FIFTH_KINDS}
+KINDS = {
+    "430903fe": SECOND_KINDS,
+    "eafb001b": THIRD_KINDS,
+    "ab974c57": FOURTH_KINDS,
+    "30357931": FIFTH_KINDS,
+    "b68b5379": FIFTH_KINDS | {"verified_domain"},
+    "b68b5379-unfinished": SECOND_KINDS | {"holds", "node_checks", "scrub"},
+}
 START = noon("2026-09-28")
 OWNERS = ("admin", "alice", "bob", "acme", "debtor", "card", "chain-a", "chain-b", "erased", "imported")
-OWNERS += ("left", "media", "shop", "studio", FOUND)
+OWNERS += ("left", "media", "shop", "studio", "archive", copy_states.OWNER, FOUND)
 STRANGER, TOKEN, SHOP, PAYER = (f"0x{digit * 40}" for digit in "6789")
 TRANSFER_TOPIC = "0xddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef"
 # The store holds the URL of its webhook, so the receiver cannot take a free port.
@@ -50,6 +58,7 @@ REMOTE_PEER = servers.peer_id("remote")
 OTHER_STORE = "0123456789abcdef0123456789"
 SITE_DOMAIN = "www.studio.example"
 BACKUP_KEY = {"PINFOLD_OFFSITE_BACKUP_KEY": "sesame"}
+LARGE = b"".join(bytes([n]) * 2**18 for n in range(68))  # two parts in the off-site copy, and small in an archive
 DAILY_USAGE = "/v1/usage/daily?from=2026-09-27&to=2026-10-31"
 OPTIONS = {
     "audit_level": "changes",
@@ -214,6 +223,7 @@ class History:
         self.correct_stripe_invoice()
         self.reissue_invoice()
         self.use_real_node()
+        self.state["copy_states"] = copy_states.CopyStates(p).write()
         self.use_pin_settings()
         self.send_webhooks()
         self.bind_worker()
@@ -396,12 +406,14 @@ class History:
         studio["docs_key"] = exported.read_bytes().hex()
 
     def write_offsite(self, node):
-        """The off-site copy gets the content of studio, including a removed pin, and one order is left undone.
+        """The off-site copy gets a large file and the content of studio, with a removed pin.  An order is left undone.
 
         It is on only during this step, because it would repair the damage that later steps cause."""
         p, key, folder = self.p, self.state["keys"]["studio"], self.p.dir.parent / "offsite"
         for owner in {row["owner"] for row in p.ask("GET", "/v1/owners").json["owners"]} - {"studio"}:
             p.cli("owner", "set", owner, "--offsite", "off")
+        p.cli("owner", "set", "archive", "--zone", "real", "--replicas", "1")
+        [self.state["large"]] = ask(p, "pin", "add", node.add(LARGE, pin=False), "--wait", owner="archive")
         for name, mode in (("root only", "direct"), ("archived", "recursive")):
             node.put_block(name.encode())
             self.state["studio"][name] = self.pin(name, key, name=name, mode=mode)
@@ -625,7 +637,9 @@ def calls(p, state):
         if owner == "studio":
             paths += ["/v1/removed", "/v1/follows", "/v1/follows/docs", "/v1/usage"]
             paths += [f"/v1/pins/{pin['id']}" for pin in ask(p, "pin", "ls", owner=owner)]
-        if owner in ("media", "imported", "studio", FOUND):
+        if owner == copy_states.OWNER:
+            paths += ["/v1/usage", *(f"/v1/pins/{pin}" for pin in state["copy_states"].values())]
+        if owner in ("media", "imported", "studio", "archive", copy_states.OWNER, FOUND):
             paths += ["/v1/pins"]
         found += [(p.key, headers, path) for path in paths]
     return found

@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""Writes test/compat/released/COMMIT/ with the program of a release.
+"""Writes test/compat/released/COMMIT/ and surface.txt with the programs of a release.
 
-    git worktree add ../released COMMIT && make -C ../released && make
-    PINFOLD_PROGRAM=../released/build/pinfold PYTHONPATH=test/system/support \\
-        tools/test-python test/compat/make_fixtures.py COMMIT ../released
+    git worktree add ../released COMMIT && make -C ../released all go && make
+    PINFOLD_PROGRAM=../released/build/pinfold tools/test-python test/compat/make_fixtures.py COMMIT ../released
 
 The fixtures of a release are written once and never changed.
 """
@@ -18,12 +17,15 @@ import time
 import unittest
 
 import history
+import ipfs_cluster
 import payments
+import peer_fixture
 import released
 import servers
+from go_switch import OwnPeer
 from released import KEYSPACE
 from servers import cid_of, until
-from surface import surface
+from surface import documented, surface
 
 PEERS = ["12D3KooWFeU9ZMESo9teSCvNZNrudFi9Tqg5m44JHieGqXu2S1gU", "12D3KooWH1Fa8AtwLCjTY8yyQX7vZeTRUagjgBUb8U1TChPYFPQK"]
 REPLICATION = "{'class': 'SimpleStrategy', 'replication_factor': 1}"
@@ -31,7 +33,7 @@ REPLICATION = "{'class': 'SimpleStrategy', 'replication_factor': 1}"
 
 def fill(p, imported=0):
     """Stores some of everything. Returns the API keys by owner."""
-    until(lambda: [peer["up"] for peer in p.peers()] == [True, True], "both nodes are up")
+    p.await_nodes(2)
     for n, peer in enumerate(p.peers()):
         p.cli("peer", "set", peer["id"], "--name", f"node-{n}", "--zone", f"zone-{n}", "--tag", "ssd")
     p.cli("owner", "set", "alice", "--replicas", "2", "--max-pins", "1000")
@@ -50,8 +52,8 @@ def fill(p, imported=0):
     p.owner_key("carol", "read")
     [carol] = p.ask("GET", "/v1/keys", headers={"Pinfold-Owner": "carol"}).json["keys"]
     p.cli("key", "revoke", carol["id"], "--owner", "carol")
-    until(lambda: f"cluster_pin_desired {12 + imported}\n" in p.ask("GET", "/metrics").body.decode()
-          and not any(p.ask("GET", "/v1/drift").json[kind] for kind in ("missing", "surplus")), "all is settled")
+    until(lambda: f"cluster_pin_desired {12 + imported}\n" in p.ask("GET", "/metrics").body.decode(), "all is planned")
+    p.settle()
     return keys
 
 
@@ -115,10 +117,26 @@ def dump_table(cql, table):
             yield f"INSERT INTO {KEYSPACE}.{table} JSON '{text}' DEFAULT UNSET USING TIMESTAMP {at};\n"
 
 
+def dump_keyspace(directory, host):
+    """The statements that create the keyspace again."""
+    p = servers.Pinfold(directory / "dump")
+    flags = ["--data", str(p.dir), "--scylla-hosts", host, "--scylla-keyspace", KEYSPACE]
+
+    def cql(statement):
+        return [json.loads(line) for line in p.cli("cql", statement, "--json", *flags, key=False).stdout.splitlines()]
+
+    schema = p.cli("schema", "print", "--for", "cassandra", "--scylla-replication", REPLICATION, *flags, key=False)
+    tables = cql(f"SELECT table_name FROM system_schema.tables WHERE keyspace_name = '{KEYSPACE}'")
+    statements = [line + "\n" for line in schema.stdout.splitlines() if line.startswith("CREATE")]
+    for table in sorted(row["table_name"] for row in tables):
+        statements += dump_table(cql, table)
+    return "".join(statements)
+
+
 def write_rocksdb(release, directory, checkout):
     p, spec = serve(release, directory, "rocksdb")
-    lines = surface(servers.PROGRAM, spec, checkout)
-    (release.dir / "surface.txt").write_text("".join(line + "\n" for line in sorted(lines)))
+    lines = documented(surface(servers.PROGRAM, spec, checkout), checkout)
+    released.SURFACE.write_text("".join(line + "\n" for line in sorted(lines)))
     with tarfile.open(release.dir / "rocksdb.tar.gz", "w:gz") as archive:
         archive.add(p.dir / "store", "store")
 
@@ -130,19 +148,27 @@ def write_keyspace(release, directory):
         cassandra.run("kill", 1)
         cassandra.run("boot", 1, **payments.clock_at(moment))
 
-    p, _ = serve(release, directory, "cql", move_database, store="scylla", scylla_hosts=cassandra.hosts[0],
-                 scylla_keyspace=KEYSPACE, scylla_replication=REPLICATION)
-    flags = ["--data", str(p.dir), "--scylla-hosts", cassandra.hosts[0], "--scylla-keyspace", KEYSPACE]
+    serve(release, directory, "cql", move_database, store="scylla", scylla_hosts=cassandra.hosts[0],
+          scylla_keyspace=KEYSPACE, scylla_replication=REPLICATION)
+    (release.dir / "keyspace.cql").write_text(dump_keyspace(directory, cassandra.hosts[0]))
+    cassandra.stop()
 
-    def cql(statement):
-        return [json.loads(line) for line in p.cli("cql", statement, "--json", *flags).stdout.splitlines()]
 
-    schema = p.cli("schema", "print", "--for", "cassandra", "--scylla-replication", REPLICATION, *flags).stdout
-    tables = cql(f"SELECT table_name FROM system_schema.tables WHERE keyspace_name = '{KEYSPACE}'")
-    statements = [line + "\n" for line in schema.splitlines() if line.startswith("CREATE")]
-    for table in sorted(row["table_name"] for row in tables):
-        statements += dump_table(cql, table)
-    (release.dir / "keyspace.cql").write_text("".join(statements))
+def write_peer(release, directory, checkout):
+    cassandra, [kubo] = servers.Cassandra(directory, 1), servers.Kubos(directory, 1).nodes
+    OwnPeer.program = [checkout / "build/ipfs-cluster-scylla"]
+    peer = peer_fixture.new_peer(directory / "peer", kubo, cassandra.hosts[0])
+    peer.must("state", "migrate")
+    peer.run()
+    peer_fixture.fill(peer, kubo)
+    shown = peer_fixture.shown(peer)
+    peer.stop()
+    (peer.dir / "log").unlink()
+    state = {"shown": shown, "export": peer.exported()}
+    (release.dir / "peer-state.json").write_text(json.dumps(state, indent=1) + "\n")
+    (release.dir / "peer.cql").write_text(dump_keyspace(directory, cassandra.hosts[0]))
+    with tarfile.open(release.dir / "peer.tar.gz", "w:gz") as archive:
+        archive.add(peer.dir, "peer")
     cassandra.stop()
 
 
@@ -153,7 +179,9 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         write_rocksdb(release, pathlib.Path(folder), pathlib.Path(checkout).resolve())
         write_keyspace(release, pathlib.Path(folder))
+        write_peer(release, pathlib.Path(folder, "go"), pathlib.Path(checkout).resolve())
 
 
 if __name__ == "__main__":
+    ipfs_cluster.isolate(stock=False)
     main()

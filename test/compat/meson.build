@@ -3,6 +3,8 @@ document_kinds = executable('document_kinds', 'document_kinds.c', dependencies: 
 compat_env = servers_env + {'OUR_CLIENT': our_client.full_path(), 'DOCUMENT_KINDS': document_kinds.full_path()}
 test('compat', find_program('python3'), args: files('compat_test.py'), depends: [pinfold, skew_clock],
   env: compat_env, suite: ['contract', 'no-tsan'], timeout: 300)
+# Each case loads its store anew.  So `make test` runs only some cases of the larger stores.
+replies = ['-k', 'audit_chains']
 foreach name, t : {
   'rocksdb': ['RocksDb', ['contract', 'no-tsan']],
   'scylla': ['SimulatedScylla', ['contract', 'cql', 'once']],
@@ -11,17 +13,23 @@ foreach name, t : {
   'eafb001b_scylla': ['ThirdSimulatedScylla', ['contract', 'cql', 'once']],
   'eafb001b_cassandra': ['ThirdCassandra', ['system', 'once', 'full']],
   'ab974c57_rocksdb': ['FourthRocksDb', ['system', 'once']],
-  # Each case loads the keyspace anew, so `make test` runs only those that read what this release added.
-  'ab974c57_scylla': [['FourthSimulatedScylla', '-k', 'audit_chains', '-k', 'damage', '-k', 'queued_mail'],
+  'ab974c57_scylla': [['FourthSimulatedScylla', replies, '-k', 'damage', '-k', 'queued_mail'],
                       ['contract', 'cql', 'once']],
   'ab974c57_scylla_all': ['FourthSimulatedScylla', ['contract', 'cql', 'once', 'full']],
   'ab974c57_cassandra': ['FourthCassandra', ['system', 'once', 'full']],
-  # Likewise, and on RocksDB too, where the store of ab974c57 already gets the other cases.
-  '30357931_rocksdb': [['FifthRocksDb', '-k', 'audit_chains', '-k', 'sites', '-k', 'cancelled'], ['system', 'once']],
+  '30357931_rocksdb': [['FifthRocksDb', replies, '-k', 'sites', '-k', 'cancelled'], ['system', 'once']],
   '30357931_rocksdb_all': ['FifthRocksDb', ['system', 'once', 'more']],
-  '30357931_scylla': [['FifthSimulatedScylla', '-k', 'audit_chains'], ['contract', 'cql', 'once']],
+  '30357931_scylla': [['FifthSimulatedScylla', replies], ['contract', 'cql', 'once']],
   '30357931_scylla_all': ['FifthSimulatedScylla', ['contract', 'cql', 'once', 'full']],
   '30357931_cassandra': ['FifthCassandra', ['system', 'once', 'full']],
+  'b68b5379_rocksdb': [['SixthRocksDb', replies], ['system', 'once']],
+  'b68b5379_rocksdb_all': ['SixthRocksDb', ['system', 'once', 'more']],
+  'b68b5379_scylla': [['SixthSimulatedScylla', replies], ['contract', 'cql', 'once']],
+  'b68b5379_scylla_all': ['SixthSimulatedScylla', ['contract', 'cql', 'once', 'full']],
+  'b68b5379_cassandra': ['SixthCassandra', ['system', 'once', 'full']],
+  'unfinished_scylla': [['UnfinishedSimulatedScylla', replies], ['contract', 'cql', 'once']],
+  'unfinished_scylla_all': ['UnfinishedSimulatedScylla', ['contract', 'cql', 'once', 'full']],
+  'unfinished_cassandra': ['UnfinishedCassandra', ['system', 'once', 'full']],
 }
   test('compat/documents_' + name, test_python, args: [files('documents_test.py'), t[0]],
     depends: [pinfold, fake_kubo_server, skew_clock, our_client, document_kinds], env: compat_env,
@@ -38,6 +46,14 @@ foreach name, t : {
   test('compat/move_' + name, test_python, args: [files('move_test.py'), t[0]],
     depends: [pinfold, fake_kubo_server, skew_clock], env: compat_env, suite: t[1], timeout: 1200)
 endforeach
-test('compat/upgrade_kill',
-  executable('upgrade_kill_test', 'upgrade_kill_test.c', dependencies: rocksdb_fixture),
-  args: files('released/3bd99b8/rocksdb.tar.gz'), suite: ['fault', 'full'], timeout: 300)
+test('compat/peer', test_python, args: files('peer_test.py'), depends: [pinfold, our_client], env: compat_env,
+  suite: ['system', 'once', 'more'], timeout: 1200)
+foreach class, tier : {'Newest': 'more', 'Older': 'full'}
+  test('compat/keyspace_kill_' + class.to_lower(), test_python, args: [files('keyspace_kill_test.py'), class],
+    depends: [pinfold, skew_clock, our_client], env: compat_env, suite: ['system', 'once', tier], timeout: 1800)
+endforeach
+upgrade_kill = executable('upgrade_kill_test', 'upgrade_kill_test.c', dependencies: rocksdb_fixture)
+foreach commit : ['3bd99b8', '430903fe', 'eafb001b', 'ab974c57', '30357931', 'b68b5379']
+  test('compat/upgrade_kill_' + commit, upgrade_kill, args: files('released' / commit / 'rocksdb.tar.gz'),
+    suite: ['fault', commit == 'b68b5379' ? 'more' : 'full'], timeout: 300)
+endforeach

@@ -16,10 +16,18 @@ LIVE = {"up", "foreign_pins", "lost_pins", "unreached_nodes"}
 OUR_CLIENT = pathlib.Path(os.environ.get("OUR_CLIENT", servers.ROOT / "build/test/lib/our_client"))
 
 
+def live_fields(old, new, path):
+    if "/peers" in path:
+        return LIVE
+    if "/follows" in path and "checked" in old and new.get("checked", "") > old["checked"]:
+        return {"checked", "error_detail"}  # its next check is due within a minute of the recording
+    return {"delegates"}
+
+
 def differences(old, new, path):
     """Fields may be added, but none may be missing or changed."""
     if isinstance(old, dict) and isinstance(new, dict):
-        for name in old.keys() - (LIVE if "/peers" in path else {"delegates"}):
+        for name in old.keys() - live_fields(old, new, path):
             if name in new:
                 yield from differences(old[name], new[name], f"{path}.{name}")
             else:
@@ -65,9 +73,17 @@ class Release:
         """What was outside the store: its clock, options and secrets, and the credentials of its users."""
         return json.loads((self.dir / f"{store}-state.json").read_text())
 
-    def statements(self):
+    def statements(self, name="keyspace"):
         """The CQL statements that create and fill the keyspace."""
-        return (self.dir / "keyspace.cql").read_text().split(";\n")[:-1]
+        return (self.dir / f"{name}.cql").read_text().split(";\n")[:-1]
+
+    def load(self, test, host, port=9042, name="keyspace"):
+        """Creates the keyspace in that database.  Returns a client of the database."""
+        client = servers.Referee(OUR_CLIENT, [host], port)
+        test.addCleanup(client.stop)
+        for statement in self.statements(name):
+            client.ask(statement)
+        return client
 
     def server(self, directory, store, /, **options):
         """Not started yet.  If the store depends on the date, the clock continues where the recording ended."""
@@ -109,14 +125,18 @@ def secrets_option(directory, state):
     return {"auth_secrets_file": str(directory / "secrets.json")}
 
 
+def write_admin_key(p, key):
+    p.dir.mkdir(parents=True, mode=0o700, exist_ok=True)
+    (p.dir / "admin.key").touch(0o600)
+    (p.dir / "admin.key").write_text(key + "\n")
+
+
 def idle_server(directory, state, **options):
     """A server whose only node is unreachable, so that it has no reason to move a copy."""
     waits = {"peer_down_after": "1h", "peer_grace": "24h"}
     options = {**waits, **state.get("options", {}), **secrets_option(directory, state), **options}
     p = servers.Pinfold(directory, [f"http://127.0.0.1:{servers.free_port()}"], **options)
-    p.dir.mkdir(parents=True, mode=0o700, exist_ok=True)
-    (p.dir / "admin.key").touch(0o600)
-    (p.dir / "admin.key").write_text(state["keys"]["admin"] + "\n")
+    write_admin_key(p, state["keys"]["admin"])
     if "time" in state:
         p.up_env = p.env(key=False, **payments.clock_at(state["time"]))
     return p
@@ -127,4 +147,8 @@ SECOND = Release("430903fe")
 THIRD = Release("eafb001b")
 FOURTH = Release("ab974c57")
 FIFTH = Release("30357931")
-ALL = [FIRST, SECOND, THIRD, FOURTH, FIFTH]
+SIXTH = Release("b68b5379")
+ALL = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH]
+# Keyspaces of earlier releases that SIXTH has upgraded and used, without `schema upgrade --finish`.
+UNFINISHED = Release("b68b5379-unfinished")
+SURFACE = SIXTH.dir.parent / "surface.txt"

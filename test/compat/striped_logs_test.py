@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""A month on Cassandra that spans the upgrade from ab974c57 and two growths of an owner's stripes.  An embedded store
-gets the same calls."""
+"""A month on Cassandra that begins in a released keyspace without striped logs, and spans its upgrade and two growths
+of an owner's stripes.  An embedded store gets the same calls."""
 
 import collections
 import json
@@ -9,13 +9,12 @@ import time
 import unittest.mock
 
 import servers
-from distributed import flags, replication
+from distributed import flags
 from identity import records
 from payments import ask, clock_at, noon, restart_at
-from released import OUR_CLIENT
+from released import KEYSPACE, UNFINISHED, write_admin_key
 from servers import cid_of, say, until
 
-KEYSPACE = "ipfs_pins"
 LOG = f"{KEYSPACE}.event_log_v5"
 ADDED, REMOVED = 24, 12  # pins on each call of work()
 RATE = str(30 * 2**30 / 1000)  # a pin of the fake node costs 1 a day
@@ -34,10 +33,12 @@ class Month(servers.Story):
         with unittest.mock.patch.dict(os.environ, clock_at(day(1)) | {"SKEW_LINK": str(self.dir / "skew")}):
             cassandra = servers.Cassandra(self.dir, 1)
         self.addCleanup(cassandra.stop)
-        self.database = servers.Referee(OUR_CLIENT, cassandra.hosts)
-        self.store = {"scylla_hosts": cassandra.hosts[0], "scylla_replication": replication(1)}
-        self.kubo = self.fake()
+        self.store = {"scylla_hosts": cassandra.hosts[0], "scylla_keyspace": KEYSPACE}
+        recorded = UNFINISHED.state("month")
+        (self.dir / "held").write_text("".join(cid + "\n" for cid in recorded["held"]))
+        self.kubo = self.fake("--held", f"pinfold/{recorded['store_id']}:{self.dir / 'held'}")
         self.cluster = self.server("cluster", self.kubo, store="scylla", **self.store)
+        write_admin_key(self.cluster, recorded["keys"]["admin"])
         self.embedded = self.server("embedded", self.fake())
         self.both = (self.cluster, self.embedded)
         self.days = []
@@ -84,13 +85,12 @@ class Month(servers.Story):
     def removed(self, p):
         return ask(p, "pin", "ls", "--removed")
 
-    def work(self, n, program):
+    def work(self, n, *which):
         say(f"day {n}")
-        self.cluster.command[0] = program
-        self.start(day(n), *self.both)
+        self.start(day(n), *which)
         kept = len(self.days) * (ADDED - REMOVED)
         self.days.append(n)
-        for p in self.both:
+        for p in which:
             key = p.owner_key("acme")
             if kept == 0:
                 p.cli("price", "set", "default", "--currency", "JPY", "--rate", RATE)
@@ -104,22 +104,22 @@ class Month(servers.Story):
             p.stop()
 
     def upgrade_and_grow(self):
-        previous, streams = servers.released_program("ab974c57"), ("audit", "usage/acme", "removed/acme")
-        self.work(2, previous)
-        self.schema("upgrade")
-        self.schema("stripes", "acme", "--pins", "3e7")
-        self.work(2.25, servers.PROGRAM)
-        self.work(2.5, previous)
+        """The released keyspace has the work of the first three days, and two stripes for the pins of acme."""
+        streams = "audit", "usage/acme", "removed/acme"
+        for n in 2, 2.25, 2.5:
+            self.work(n, self.embedded)
+        self.set_clock(day(2.6))
+        self.database = UNFINISHED.load(self, self.store["scylla_hosts"], name="month")
         self.assertEqual([self.stripes(stream) for stream in streams], [1, 1, 1])
-        self.schema("upgrade", "--finish")
+        self.schema("upgrade")
         self.database.ask(  # what a server stores when the database has 16 nodes
             f"INSERT INTO {KEYSPACE}.owner_stripes_v5 (id, owner, stripes, from_ms)"
             f" VALUES (1, 'audit log', 4, {int(day(2.625)) * 1000})"
         )
-        self.work(2.75, servers.PROGRAM)
+        self.work(2.75, *self.both)
         self.assertEqual(self.stripes("usage/acme"), 2)
         self.schema("stripes", "acme", "--pins", "2e8")
-        self.work(20, servers.PROGRAM)
+        self.work(20, *self.both)
         for stream in streams:
             self.assertGreater(self.stripes(stream), 2, stream)
 
@@ -163,7 +163,7 @@ class Month(servers.Story):
         audited, used = self.check_audit_log(), self.usage_of_march(self.cluster)
         self.cluster.stop()
         source = self.dir / "source.json"
-        store = {"kind": "scylla", "scylla": {"hosts": [self.store["scylla_hosts"]]}}
+        store = {"kind": "scylla", "scylla": {"hosts": [self.store["scylla_hosts"]], "keyspace": KEYSPACE}}
         source.write_text(json.dumps({"data": str(self.cluster.dir), "store": store}))
         target = restart_at(self.server("target", self.kubo), self.now())
         until(target.peers, "the node is known")

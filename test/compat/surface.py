@@ -1,4 +1,4 @@
-"""What a build of Pinfold offers to programs, as a set of lines that can be compared between releases."""
+"""What a build of Pinfold offers to programs, as a set of lines that can be compared with those of a release."""
 
 import json
 import re
@@ -79,15 +79,15 @@ def one_line(code):
     return " ".join(code.split())
 
 
-def declarations(header, numbered):
-    """The functions, types and macros of a C header.  With `numbered`, enum values are part of the interface."""
+def declarations(header):
+    """The functions, types, macros and enum values of a C header."""
     text = without_comments(header)
     code = re.sub(r"^#.*?$", "", text, flags=re.M)
     found = re.findall(rf"^[a-z][\w *]+\b{header.stem}_\w+\([^;{{]*;", code, re.M)
     found += [f"#define {name}" for name in re.findall(r"^#define (\w+)", text, re.M)]
     for name, body in re.findall(r"^enum (\w+) \{(.*?)\}", code, re.S | re.M):
         for n, item in enumerate(body.strip().rstrip(",").split(",")):
-            found.append(f"enum {name} {item}" + (f" at {n}" if numbered else ""))
+            found.append(f"enum {name} {item} at {n}")
     for name, body in re.findall(r"^struct (\w+) \{(.*?)^\}", code, re.S | re.M):
         found += [f"struct {name} {member}" for member in body.split(";")[:-1]]
     return [f"{header.name} {one_line(line)}" for line in found]
@@ -130,12 +130,11 @@ def ipfs_cluster_routes(root):
 
 
 def sources(root):
-    """The part of the surface that is read from a checkout.  Older releases lack some of these files."""
-    yield from declarations(root / "src/cql/cql.h", numbered=False)
-    for header in root.glob("src/lib/pinfold.h"):
-        yield from declarations(header, numbered=True)
+    """The part of the surface that is read from a checkout."""
+    yield from declarations(root / "src/lib/pinfold.h")
     for path in root.glob("proto/**/*.proto"):
-        yield from protobuf(path)
+        if path.name != "cluster.proto":  # only Pinfold's own processes speak it
+            yield from protobuf(path)
     for path in root.glob("proto/bus/*.json"):
         schema = json.loads(path.read_text())
         yield from fields(schema, schema, f"bus {path.stem}")
@@ -150,3 +149,11 @@ def surface(program, spec, root):
     options = re.findall(r'^{"option":"([^"]+)"', run(program, "config", "show", "--json"), re.M)
     return {*routes(spec), *commands(program), *metrics(program), *sources(root),
             *(f"option {name}" for name in options)}
+
+
+def documented(lines, root):
+    """Leaves out the flags that the manual of that checkout does not show."""
+    pages = [page for page in root.glob("docs/**/*.md") if "development" not in page.relative_to(root).parts]
+    manual = "".join(page.read_text() for page in (root / "README.md", *pages, *root.glob("man/*.1")))
+    flags = set(re.findall(r"--[\w-]+", manual.replace("\\-", "-")))
+    return {line for line in lines if not line.startswith("flag ") or line.split()[-1] in flags}

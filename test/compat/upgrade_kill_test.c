@@ -1,4 +1,4 @@
-/* Upgrades the released RocksDB store, killed before each system call that changes a file. */
+/* Upgrades a released RocksDB store, killed before each system call that changes a file. */
 #include <signal.h>
 #include <stdio.h>
 #include <sys/ptrace.h>
@@ -150,14 +150,19 @@ static void in_child(void (*check)(const char *path, const struct buf *rows), co
 	assert_int_equal(status, 0);
 }
 
-static void check_recovery(const char *path, const struct buf *rows)
+static bool is_upgraded(const char *path)
 {
 	char ready[32];
 
 	snprintf(ready, sizeof(ready), "format %d\nstate ready", STORE_ROCKSDB_FORMAT);
+	return format_says(path, ready);
+}
+
+static void check_recovery(const char *path, const struct buf *rows)
+{
 	assert_rows(path, true, rows);
 	assert_rows(path, false, rows);
-	assert_true(format_says(path, ready));
+	assert_true(is_upgraded(path));
 	assert_rows(path, true, rows);
 }
 
@@ -173,7 +178,7 @@ static void a_kill_at_any_point_of_the_upgrade_loses_nothing(void **state)
 	unpack(f->copy);
 	read_dir(f->copy, &released);
 	dump_store(f->copy, true, &rows);
-	assert_true(format_says(f->copy, "format 1\n"));
+	assert_false(is_upgraded(f->copy));
 	assert_true(rows.len > 4000);
 	do {
 		write_dir(f->dir, &released);

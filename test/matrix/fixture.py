@@ -34,6 +34,7 @@ EXPECTED = {
     "Follows: page": b"followed",
     "Sites: address": b"studio 2",
     "Sites: record": True,
+    **{f"RemovedSite: {fact}": 404 for fact in ("address", "domain", "certificate", "record")},
     "DenyList: pin": 403,
     "OffsiteCopy: state": "written",
     "Gauges: uncounted copies": 0,
@@ -41,15 +42,13 @@ EXPECTED = {
     "Gauges: stale": 0,
     "Webhooks: signed with its secret": True,
 }
-# The previous release still serves it, so the first look is not asked.
-REMOVED_SITE = {f"RemovedSite: {fact}": 404 for fact in ("address", "domain", "certificate", "record")}
 
 
 class Matrix(servers.Story):
     maxDiff = None
 
-    def build(self, program=servers.PROGRAM):
-        it = self.it = Installation(self, program)
+    def build(self):
+        it = self.it = Installation(self)
         self.probes = {cls.__name__: cls(it) for cls in PROBES}
         it.set_clock(noon(it.first_day))
         it.p.dir.parent.mkdir()
@@ -66,7 +65,7 @@ class Matrix(servers.Story):
             each.set_up()
         it.cli("offsite", "sync")
         self.await_answers(EXPECTED | {"Attention: items": probes_content.Attention.items})
-        self.expected = self.look(self.probes) | REMOVED_SITE
+        self.expected = self.look(self.probes)
         return it
 
     def look(self, names):

@@ -50,7 +50,7 @@ def first_of_month(day, months_later):
 class Installation:
     """Its clock runs in the middle of next month, so no day or month ends in a test, and Kubo accepts its records."""
 
-    def __init__(self, test, program=servers.PROGRAM):
+    def __init__(self, test):
         self.test, self.home = test, test.dir / test._testMethodName[:40]
         self.home.mkdir()
         self.today = first_of_month(datetime.date.today(), 1).replace(day=15)
@@ -67,7 +67,6 @@ class Installation:
         self.unused_port = servers.free_port()
         self.config = self.home / "config.json"
         self.p = self.new_server("first")
-        self.p.command[0] = program
 
     def new_server(self, name, **options):
         """It is not started."""

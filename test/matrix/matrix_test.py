@@ -152,15 +152,9 @@ class Move(Matrix):
         self.probes["Sites"].deny_by_list()
 
 
-class Upgrade(Matrix):
-    def test_the_upgrade_from_the_previous_release_and_the_rotation_of_secrets(self):
-        it = self.build(servers.released_program())
-        it.paste("backup.md", "With the tarball or from source")
-        it.stop()
-        it.p.command[0] = servers.PROGRAM
-        it.start()
-        self.check()
-
+class Secrets(Matrix):
+    def test_the_rotation_of_secrets(self):
+        it = self.build()
         secrets, path = {}, it.home / "secrets.json"
         [example] = manual_blocks("access.md", "Secrets", "json")
         for version in "12":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The billing faults of release 430903fe.  Each test uses only what that release offers until it has shown its fault.
+"""Removals for debt, charges and collection, in cases that could cost an owner its pins or its money.
 
 usage: billing_faults_test.py Removal|Charges|Collection
 """

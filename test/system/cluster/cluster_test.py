@@ -9,6 +9,7 @@ import subprocess
 import time
 
 import servers
+from distributed import paused
 from servers import FakeScylla, cid_of, stays, until
 
 
@@ -264,7 +265,7 @@ class Cluster(servers.Story):
         self.assertIn("no tables yet", ask("status").stdout)
         self.assertEqual(ask("apply").returncode, 0)
         self.assertEqual(json.loads(ask("status", "--json").stdout),
-                         {"keyspace": "by_hand", "server": "cassandra", "version": 8, "known": 8, "compatible": True})
+                         {"keyspace": "by_hand", "server": "cassandra", "version": 9, "known": 9, "compatible": True})
         self.assertIn("CREATE TABLE IF NOT EXISTS by_hand.pins_by_cid", ask("print").stdout)
         for server in ("scylla", "cassandra"):
             tables = ask("print", "--for", server).stdout.split("\n\n")[2:-1]
@@ -277,34 +278,38 @@ class Cluster(servers.Story):
             self.assertEqual({table.split()[1] for table in tables if "AND tombstone_gc = {'mode': 'timeout'}" in table},
                              {"wake", "peer_open", "pin_ttl_queue"} if server == "scylla" else set())
 
-    def test_a_server_of_the_next_version_takes_over(self):
+    def test_only_servers_of_the_next_version_use_its_keyspace(self):
         kubo = self.fake()
-        old, new = (self.pinfold(name, "rolled", kubo) for name in ("old", "new"))
+        old, standby, new = (self.pinfold(name, "rolled", kubo) for name in ("old", "standby", "new"))
         new.command[0] = os.environ["PINFOLD_NEXT"]
         where = old.command[old.command.index("--scylla-hosts"):]
-        old.start()
-        ended = old.pin(cid_of("ended"))
-        new.start(wait=False)
-        self.assertEqual(new.process.wait(servers.PATIENCE), 1)
-        self.assertIn("run `pinfold schema upgrade`", new.tail())
-        run = subprocess.run([new.command[0], "schema", "upgrade", *where], capture_output=True, text=True,
-                             timeout=servers.PATIENCE, env=new.env(key=False))
-        self.assertEqual(run.returncode, 0, run.stderr)
-        tables = old.cli("cql", *where, "--json",
-                         "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'rolled'").stdout
-        for line in tables.splitlines():  # as if the next version had more in each
-            old.cli("cql", *where, f"ALTER TABLE rolled.{json.loads(line)['table_name']} ADD later text")
-        kept = old.pin(cid_of("kept"), name="kept", tags=["a"])
-        old.unpin(ended)
-        until(lambda: list(kubo.pins()) == [cid_of("kept")], "the old server goes on")
-        new.start(wait=False)
-        until(lambda: "another server is active on this keyspace" in new.tail(), "the new one waits")
-        old.stop()
-        new.wait_ready()
-        self.assertEqual(new.status(kept), "pinned")
+
+        def upgrade(*flags):
+            return subprocess.run([new.command[0], "schema", "upgrade", "--data", new.dir, *flags, *where],
+                                  capture_output=True, text=True, timeout=servers.PATIENCE, env=new.env(key=False))
+
+        def assert_refused(server, reason):
+            self.assertEqual(server.process.wait(servers.PATIENCE), 1)
+            self.assertIn(reason, server.tail())
+
+        kept = old.start().pin(cid_of("kept"), name="kept", tags=["a"])
+        until(lambda: old.status(kept) == "pinned", "it is pinned")
+        assert_refused(new.start(wait=False), "run `pinfold schema upgrade`")
+        for flags in (), ("--finish",), ("--assume-stopped",):
+            refused = upgrade(*flags)
+            self.assertEqual((refused.returncode, "is using the keyspace" in refused.stderr), (1, True), refused.stderr)
+
+        standby.start(wait=False)
+        until(lambda: "another server is active on this keyspace" in standby.tail(), "the standby waits")
+        with paused(standby.process):
+            old.stop()
+            done = upgrade("--assume-stopped")
+            self.assertEqual(done.returncode, 0, done.stderr)
+        assert_refused(standby, "from a newer Pinfold")
+        assert_refused(old.start(wait=False), "from a newer Pinfold")
+        self.assertEqual(new.start().ask("GET", f"/v1/pins/{kept}", key=old.key).json["status"], "pinned")
+        self.assertEqual(list(kubo.pins()), [cid_of("kept")])
         new.stop()
-        self.assertEqual(old.start().status(kept), "pinned")  # the newer schema is compatible
-        old.stop()
 
     def test_an_operator_looks_into_the_tables(self):
         pinfold = self.pinfold("one", "looked_at", self.fake()).start()

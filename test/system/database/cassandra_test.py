@@ -238,18 +238,6 @@ class UpgradeFaults(Upgrade):
             self.assertEqual(self.client.ask(f"SELECT place FROM released.{table}"), [], table)
         self.assert_whole()
 
-    def test_version_5_of_a_development_build_is_refused_and_keeps_its_tables(self):
-        self.load()
-        self.client.ask("UPDATE released.schema_version SET version = 5 WHERE id = 1")
-        before = self.tables()
-        for program in (servers.PROGRAM, os.environ["PINFOLD_NEXT"]):
-            for args in (["schema", "upgrade", "--drop-old"], ["schema", "apply"], ["schema", "status"],
-                         ["store", "check", "--store", "scylla"]):
-                run = subprocess.run(self.command("released", *args, program=program), capture_output=True, text=True, timeout=600)
-                self.assertEqual(run.returncode, 1, run.stderr)
-                self.assertIn("from a development build", run.stdout + run.stderr)
-        self.assertEqual(self.tables(), before)
-
 
 class Clients(Nodes):
     def start_clients(self, keyspace):
@@ -401,7 +389,7 @@ class RealNodes(Contracts):
         text = re.sub(r"(?m)^--.*", "", self.pinfold("by_hand", "schema", "print", "--for", "cassandra"))
         for statement in text.split(";\n")[:-1]:
             self.pinfold("by_hand", "cql", statement.strip())
-        self.assertEqual(self.version("by_hand"), 8)
+        self.assertEqual(self.version("by_hand"), 9)
         self.assertIn("wrong     0\n", self.pinfold("by_hand", "store", "check", "--store", "scylla"))
         for older in ("DROP TABLE by_hand.deny_list_v5", "ALTER TABLE by_hand.owner_pins_v5 DROP name"):
             self.pinfold("by_hand", "cql", older)
@@ -421,7 +409,7 @@ class RealNodes(Contracts):
         for maker in makers:
             self.addCleanup(servers.end_process, maker)
         self.assertEqual([maker.wait(600) for maker in makers], [0, 0, 0])
-        self.assertEqual(self.version("at_once"), 8)
+        self.assertEqual(self.version("at_once"), 9)
 
     def test_the_cluster_passes_its_check(self):
         lines = map(json.loads, self.pinfold("unused", "cql", "check", "--json").splitlines())

@@ -23,13 +23,13 @@ class ByHand(DatabaseUser):
 
     def test_schema_apply_finishes_a_keyspace_that_lacks_one_statement(self):
         self.simulate()
-        for n, lost in enumerate(("WHERE id = 2", "WHERE id = 1", ".tags_index_v5", ".owner_stripes_v5")):
+        for n, lost in enumerate(("WHERE id = 1", ".tags_index_v5", ".owner_stripes_v5")):
             with self.subTest(lost):
                 self.keyspace = f"half_{n}"
                 self.run_printed(without=lost)
                 self.assertIn("`pinfold schema apply`", self.command("store", "check", code=1))
-                self.assertNotIn("development build", self.command("schema", "status", code=1))
-                self.assertEqual(self.command("schema", "apply"), f"keyspace half_{n} has schema version 8\n")
+                self.command("schema", "status", code=1)
+                self.assertEqual(self.command("schema", "apply"), f"keyspace half_{n} has schema version 9\n")
                 p = self.server(self.keyspace).start()
                 p.pin(cid_of("tagged"), tags=["a"])
                 p.stop()
@@ -40,12 +40,12 @@ class ByHand(DatabaseUser):
         self.cql("DROP TABLE ipfs_pins.pins_by_cid_v5")
         self.assertIn("table pins_by_cid_v5 is missing", self.refused_start())
 
-    def test_a_half_made_keyspace_of_the_previous_release_is_upgraded(self):
+    def test_a_half_made_keyspace_of_an_older_schema_is_upgraded(self):
         self.simulate()
         self.run_printed(without="WHERE id = 2")
         self.cql("UPDATE ipfs_pins.schema_version SET version = 6 WHERE id = 1")
         self.command("schema", "upgrade")
-        self.assertEqual(self.cql("SELECT version FROM ipfs_pins.schema_version WHERE id = 2"), [{"version": 6}])
+        self.assertEqual(self.cql("SELECT version FROM ipfs_pins.schema_version WHERE id = 2"), [{"version": 9}])
         self.command("schema", "status")
 
     def test_one_rack_counts_as_one_replica(self):

@@ -142,7 +142,6 @@ class SharedBlocks(servers.Story):
         until(lambda: all("block_store" in failed(p, node) for node in self.nodes), "both nodes are named")
         self.assertIn("share a block store", until(lambda: p.cli("status", "--check", code=None).returncode and
                                                    p.cli("status").stdout, "it is critical"))
-        # The server refuses it itself, because a worker of 0.5.0 would not.
         collected = servers.ask(self.cluster_port, "POST", "/ipfs/gc", headers={"Authorization": f"Bearer {p.key}"})
         self.assertEqual(collected.body.count(b"shares its block store with node"), 2, collected.body)
         self.second.kill()

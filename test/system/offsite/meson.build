@@ -15,5 +15,4 @@ system_tests += {
   'offsite_undo': {'run': [files('offsite_test.py'), 'Undo'], 'suites': ['once', 'more']},
   'offsite_comparison': {'run': [files('offsite_trust_test.py'), 'Comparison', 'Writers'], 'suites': ['once', 'more']},
   'offsite_havoc': {'run': [files('offsite_trust_test.py'), 'Havoc', 'Quota'], 'suites': ['once', 'more']},
-  'offsite_previous_release': {'run': [files('offsite_trust_test.py'), 'PreviousRelease'], 'suites': ['once', 'full']},
 }

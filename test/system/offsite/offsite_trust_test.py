@@ -343,47 +343,5 @@ class Quota(OffsiteStory):
         until(lambda: self.sync() and not self.files(versions[-1]), "the predecessor is gone")
 
 
-class PreviousRelease(OffsiteStory):
-    kind = "fake"
-
-    def parts_sent(self):
-        return [key for key in self.place.puts if key.endswith(".car")]
-
-    def test_its_bucket_is_restored_whole_and_continued(self):
-        p = self.p = servers.Pinfold(self.home, [self.node.url], config=str(self.config))
-        self.addCleanup(p.stop)
-        p.command[0] = servers.released_program()
-        p.start()
-        pins = [self.add(size) for size in (9, 600_000, 17 << 20)]
-        self.sync()
-        p.kill()
-        shutil.rmtree(p.dir)
-        for pin in pins:
-            self.lose(pin)
-        self.assertIn("3 CIDs intact", self.offline("offsite", "check", "--quick").stdout)
-        self.offline("store", "restore", "--from-offsite")
-        p.command[0] = servers.PROGRAM
-        p.start().cli("resume", "--yes")
-        for pin in pins:
-            self.await_bytes(pin)
-        self.add()
-        self.assertEqual((self.sync()["pins_written"], len(self.parts_sent())), (4, 5))
-
-    def test_its_records_are_not_taken_for_the_files(self):
-        p = self.p = servers.Pinfold(self.home, [self.node.url], config=str(self.config))
-        self.addCleanup(p.stop)
-        p.command[0] = servers.released_program()
-        p.start()
-        pin = self.add()
-        self.sync()
-        p.stop()
-        for key in self.files(pin):
-            self.place.delete(key)
-        p.command[0] = servers.PROGRAM
-        p.start()
-        self.sync()
-        self.assertEqual(len(self.files(pin)), 3)
-
-
 if __name__ == "__main__":
     servers.main()

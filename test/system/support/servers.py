@@ -115,11 +115,6 @@ def end_process(process, sig=signal.SIGTERM):
     return process.returncode
 
 
-def released_program(*commit):
-    """The path of `pinfold` of the previous release, or of the release with that commit.  It is built once."""
-    return subprocess.check_output([ROOT / "tools/previous-release", *commit], text=True).strip()
-
-
 def self_signed(directory, name="tls", kind="ec", san="IP:127.0.0.1", expired=False):
     """(certificate, key) as files; the former serves as authority too."""
     cert, key = directory / f"{name}.crt", directory / f"{name}.key"
