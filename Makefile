@@ -1,6 +1,6 @@
 # The verbs.  Meson and Ninja do the work; tools/builds/ describes the builds.
 .DEFAULT_GOAL := all
-.PHONY: all go run install uninstall deb dist diagrams check test test-more test-full test-scylla lint soak bench fuzz cov docs format clean \
+.PHONY: all go run install uninstall deb dist diagrams check test test-asan test-more test-full test-scylla lint soak bench fuzz cov docs format clean \
 	setup setup-test setup-rust
 
 SOURCES = $(shell git ls-files -co --exclude-standard '*.[ch]')
@@ -52,15 +52,19 @@ check: ## unit, contract on mem and RocksDB, fuzz corpora, lint
 	@tools/setup --check
 	@tools/test-run check
 
-test: ## what CI runs: check, simulation, a system test of each feature, unit tests under ASan
+test: ## unit and contract tests, the simulation, and a system test of each feature
 	@tools/setup --test || { echo "0 passed, 1 failed"; exit 1; }
-	@tools/test-run test
+	@KUBO_QUICK=1 tools/test-run test
+
+test-asan: ## unit tests and fuzz corpora under ASan and UBSan
+	@tools/setup --asan || { echo "0 passed, 1 failed"; exit 1; }
+	@tools/test-run asan
 
 test-more: ## the slower system and contract tests, contract tests under ASan, some TSan
 	@tools/setup --more || { echo "0 passed, 1 failed"; exit 1; }
 	@tools/test-run more
 
-test-full: ## both, and TSan, ASan over system tests, multi-node faults, foreign clients, packages
+test-full: ## all of the above, and TSan, ASan over system tests, multi-node faults, foreign clients, packages
 	@tools/setup --full
 	@tools/test-run full
 
@@ -69,8 +73,9 @@ test-scylla: setup-test ## contract and system tests on HOSTS=10.0.0.1,10.0.0.2,
 	@HOSTS='$(HOSTS)' OWN_NODES=scylla PYTHONDONTWRITEBYTECODE=1 tools/test-python test/system/database/own_cluster_test.py
 	@test -n "$(HOSTS)" || PYTHONDONTWRITEBYTECODE=1 tools/test-python test/system/database/scylla_test.py
 
-lint: ## only the linters
-	@$(MAKE) --no-print-directory check T='^lint/'
+lint: ## the linters and the checks of the source tree
+	@tools/setup --check || { echo "0 passed, 1 failed"; exit 1; }
+	@tools/test-run lint
 
 soak: all setup-rust ## the long tests
 	@tools/test-run tools
@@ -83,11 +88,12 @@ bench-cql: setup-rust
 bench-%: all ## one of them: bench/NAME
 	@bench/$*
 
-fuzz: setup-test ## every decoder for TIME seconds, JOBS at once
+fuzz: ## every decoder for TIME seconds, JOBS at once
+	@tools/setup --asan
 	@tools/build fuzz
 	@tools/fuzz --seconds $(TIME) --jobs $(JOBS)
 
-cov: setup-test ## line coverage of src/ by the tests of `make test` and `make test-more`
+cov: ## line coverage of src/ by the tests of `make test` and `make test-more`
 	@tools/setup --more
 	@tools/build cov
 	@find build-cov -name '*.gcda' -delete

@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Iterable
 
 KINDS = frozenset({"unit", "contract", "sim", "fuzz", "fault", "style", "system"})
-MODIFIERS = frozenset({"cql", "more", "full", "soak", "threads", "once", "slow", "no-tsan"})
+MODIFIERS = frozenset({"cql", "go", "more", "full", "soak", "threads", "once", "slow", "no-tsan"})
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,18 +36,19 @@ class Stage:
 
 LATER = {"more", "full"}
 NOT_UNDER_ASAN = {"once", "slow", "full"}
-ASAN_FIRST = Selection({"unit", "fuzz"}, NOT_UNDER_ASAN | LATER)
+CORPORA = Selection({"fuzz"}, NOT_UNDER_ASAN | LATER)
 
 TIERS = {
     "check": [
-        Stage("release", Selection({"unit", "contract", "fuzz", "style"}, {"cql", *LATER}), minutes=15, slower=2),
+        Stage("release", Selection({"unit", "contract", "fuzz", "style"}, {"cql", "go", *LATER}), minutes=15, slower=2),
     ],
     "test": [
-        Stage("release", Selection(KINDS, LATER), but_not=ASAN_FIRST, minutes=45, slower=2, jobs_per_core=4),
-        Stage("asan-quick", ASAN_FIRST, minutes=30, slower=4),
+        Stage("release", Selection(KINDS - {"style"}, LATER), but_not=CORPORA, minutes=45, slower=2, jobs_per_core=4),
     ],
+    "lint": [Stage("release", Selection({"style"}, LATER), minutes=30, slower=2, jobs_per_core=2)],
+    "asan": [Stage("asan-quick", Selection({"unit", "fuzz"}, NOT_UNDER_ASAN | LATER), minutes=30, slower=4)],
     "more": [
-        Stage("release", Selection({"more", "unit", "fuzz"}, {"full"}), minutes=45, slower=2, jobs_per_core=4),
+        Stage("release", Selection({"more", "fuzz"}, {"full"}), minutes=45, slower=2, jobs_per_core=4),
         Stage("asan-quick", Selection({"contract"}, NOT_UNDER_ASAN | LATER), minutes=30, slower=4),
         Stage("tsan", Selection({"threads"}, {"full", "no-tsan", "once"}), minutes=15, slower=2),
     ],

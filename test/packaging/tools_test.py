@@ -100,5 +100,30 @@ class Setup(InDirectory):
         self.assertRegex(done.stderr, r"sudo apt-get install .*recommends meson\n.*does not have: libnats-dev\.")
 
 
+class ContinuousIntegration(InDirectory):
+    def run_ci(self, lint):
+        """`lint` is what the stand-in for make does for that target.  Returns the exit code and the last line."""
+        (self.dir / "make").write_text(f"""#!/bin/sh
+            case $1 in
+            test) echo noise; echo "100 passed, 0 failed" ;;
+            lint) {lint} ;;
+            test-asan) echo "3 passed, 0 failed" ;;
+            esac""")
+        (self.dir / "make").chmod(0o755)
+        env = {"PATH": f"{self.dir}:{os.environ['PATH']}"}
+        done = subprocess.run([ROOT / ".ci/run"], env=env, capture_output=True, text=True)
+        return done.returncode, done.stdout.splitlines()[-1]
+
+    def test_the_last_line_is_the_sum_of_the_three_commands(self):
+        self.assertEqual(self.run_ci('echo "20 passed, 0 failed"'), (0, "123 passed, 0 failed"))
+
+    def test_a_failure_is_counted_and_does_not_stop_the_next_command(self):
+        self.assertEqual(self.run_ci('echo "20 passed, 2 failed"; exit 2'), (1, "123 passed, 2 failed"))
+
+    def test_a_command_that_fails_or_counts_nothing_is_a_failure(self):
+        for lint in "exit 2", "echo nothing", 'echo "0 passed, 0 failed"; exit 2':
+            self.assertEqual(self.run_ci(lint), (1, "103 passed, 1 failed"), lint)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -75,21 +75,28 @@ class Tiers(unittest.TestCase):
     def builds(self, tier, suites):
         return [stage.build for stage in TIERS[tier] if stage.selects(suites)]
 
-    def test_make_test_runs_each_of_its_tests_in_one_build(self):
+    def builds_of_ci(self, suites):
+        return [build for tier in ("test", "lint", "asan") for build in self.builds(tier, suites)]
+
+    def test_ci_runs_each_test_that_no_suite_defers(self):
         for suites in self.combinations():
-            self.assertEqual(len(self.builds("test", suites)), 0 if suites & {"more", "full"} else 1, suites)
+            self.assertEqual(bool(self.builds_of_ci(suites)), not suites & {"more", "full"}, suites)
+
+    def test_make_test_needs_no_linter_and_one_build(self):
+        for suites in self.combinations():
+            self.assertIn(self.builds("test", suites), [[]] if "style" in suites else [[], ["release"]], suites)
 
     def test_only_the_suite_full_waits_for_the_full_tier(self):
         for suites in self.combinations():
-            earlier = self.builds("test", suites) + self.builds("more", suites)
+            earlier = self.builds_of_ci(suites) + self.builds("more", suites)
             self.assertEqual(bool(earlier), "full" not in suites, suites)
 
     def test_unit_tests_and_corpora_run_under_asan(self):
-        self.assertEqual([self.builds("test", {kind}) for kind in ("unit", "fuzz")], [["asan-quick"]] * 2)
+        self.assertEqual([self.builds("asan", {kind}) for kind in ("unit", "fuzz")], [["asan-quick"]] * 2)
 
     def test_the_full_tier_includes_the_others(self):
         for suites in self.combinations():
-            earlier = {b.removesuffix("-quick") for b in self.builds("test", suites) + self.builds("more", suites)}
+            earlier = {b.removesuffix("-quick") for b in self.builds_of_ci(suites) + self.builds("more", suites)}
             self.assertLessEqual(earlier, set(self.builds("full", suites)), suites)
 
 

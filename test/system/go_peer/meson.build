@@ -15,7 +15,6 @@ system_tests += {
     'timeout': 1200},
 }
 if is_default_build
-  system_tests += {
-    'go_checks': {'run': [files('go_checks_test.py')], 'suites': ['once'], 'needs': [libpinfold, libpinfold_static]},
-  }
+  test('system/go_checks', test_python, args: files('go_checks_test.py'), env: servers_env,
+    depends: [pinfold, libpinfold, libpinfold_static], suite: ['style', 'go'], timeout: 900)
 endif

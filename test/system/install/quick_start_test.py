@@ -27,7 +27,8 @@ class QuickStart(unittest.TestCase):
         cache = os.environ.get("XDG_CACHE_HOME", os.path.expanduser("~/.cache"))
         self.env = {"PATH": os.environ["PATH"], "HOME": self.home.name, "PINFOLD_LISTEN": self.listen,
                     "TMPDIR": self.home.name,
-                    "KUBO_CACHE": os.environ.get("KUBO_CACHE", f"{cache}/pinfold/kubo")}
+                    "KUBO_CACHE": os.environ.get("KUBO_CACHE", f"{cache}/pinfold/kubo"),
+                    "KUBO_QUICK": os.environ.get("KUBO_QUICK", "")}
 
     def start(self, **env):
         log = pathlib.Path(self.home.name, "log")
