@@ -155,7 +155,7 @@ def ask(port, method, path, body=None, headers=None, timeout=60, tls=None):
 
 def nodes_are_up(peers, count):
     """Exactly `count` nodes, or all known ones and at least one."""
-    return sum(peer["up"] for peer in peers) == (count or max(len(peers), 1))
+    return sum(peer["up"] for peer in peers) == (max(len(peers), 1) if count is None else count)
 
 
 class Pinfold:
