@@ -6,7 +6,7 @@ import threading
 import time
 
 import servers
-from grpc_client import Grpc
+from grpc_client import Grpc, worker_name
 from identity import Issuer, totp
 from servers import Pinfold, cid_of, until
 from tenants import WALLET_URL, Tenant, Wallet, audit, grant, key_id, new_key, sign_in, subject
@@ -289,7 +289,7 @@ class Workers(servers.Story):
         cls.addClassCleanup(cls.grpc.close)
 
     def hello(self, key):
-        return self.grpc.error("pinfold.v1.Workers/Hello", {}, key)[0]
+        return self.grpc.error("pinfold.v1.Workers/Hello", {}, key, **worker_name())[0]
 
     def refusals(self):
         return [(r.get("subject"), r["operation"], r["outcome"]) for r in audit(self.p, action="worker:call")]
@@ -297,7 +297,8 @@ class Workers(servers.Story):
     def test_refused_calls_are_audited(self):
         tenant, worker = new_key(self.p, "acme"), new_key(self.p, "ops", "worker")
         self.assertEqual([self.hello(key) for key in ("wrong", tenant)], ["UNAUTHENTICATED", "PERMISSION_DENIED"])
-        self.assertEqual(self.grpc.error("pinfold.v1.Workers/Poll", {}, worker)[0], "PERMISSION_DENIED")
+        refused = self.grpc.error("pinfold.v1.Workers/Poll", {}, worker, **worker_name("another store"))
+        self.assertEqual(refused[0], "PERMISSION_DENIED")
         self.assertEqual(
             self.refusals()[-3:],
             [
@@ -315,7 +316,7 @@ class Workers(servers.Story):
             self.assertEqual(self.p.ask("PUT", "/v1/policy", policy, headers={"Pinfold-Owner": "fleet"}).status, 200)
 
         set_policy(allow_networks=["192.0.2.0/24"], rules=[{"id": "all", "require": elsewhere}])
-        self.grpc.start("pinfold.v1.Workers/Hello", {}, key)
+        self.grpc.start("pinfold.v1.Workers/Hello", {}, key, **worker_name())
         set_policy(rules=[{"id": "workers", "actions": ["worker:call"], "require": elsewhere}])
         key = new_key(self.p, "fleet", "worker")  # the decision about the first one is cached
         self.assertEqual(self.hello(key), "PERMISSION_DENIED")
@@ -332,13 +333,13 @@ class Workers(servers.Story):
         self.p.ask("PUT", "/v1/policy", policy, headers={"Pinfold-Owner": "proxied"})
         self.assertEqual(self.grpc.error(hello, {}, key, x_forwarded_for="192.0.2.7")[0], "PERMISSION_DENIED")
         self.assertEqual(audit(self.p, action="worker:call")[-1]["address"], "192.0.2.7")
-        self.grpc.start(hello, {}, key, x_forwarded_for="198.51.100.7")
+        self.grpc.start(hello, {}, key, x_forwarded_for="198.51.100.7", **worker_name())
 
     def test_an_outage_of_opa_disconnects_no_worker(self):
         key = new_key(self.p, "ops", "worker")
         self.opa.result = None
         self.addCleanup(setattr, self.opa, "result", {"allow": False})
-        self.grpc.start("pinfold.v1.Workers/Hello", {}, key)
+        self.grpc.start("pinfold.v1.Workers/Hello", {}, key, **worker_name())
         self.assertIn("keeping the last decision", self.p.log.read_text())
 
 

@@ -244,7 +244,8 @@ class FakeNodes(servers.Story):
             "observed_at": now,
         }
         self.assertEqual(refusal("Publish", other, items=as_item(report))[0], "PERMISSION_DENIED")
-        self.assertEqual(refusal("Sync", other, peer=no, limit=9, claim={"peer_id": peer_id("a")})[0], "PERMISSION_DENIED")
+        claim = {"peer_id": peer_id("a")}
+        self.assertEqual(refusal("Sync", other, peer=no, limit=9, claim=claim)[0], "PERMISSION_DENIED")
         self.assertIn("has not named the peer id", refusal("Sync", peer=no, limit=9)[1])
         self.assertIn("no sender_id", refusal("Publish", items=as_item(report | {"sender_id": ""}))[1])
         self.assertIn("state is", refusal("Publish", items=as_item(report | {"state": "fine"}))[1])

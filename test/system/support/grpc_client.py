@@ -56,11 +56,15 @@ class Grpc:
         raise AssertionError(f"{args} succeeded")
 
 
-def greet_as_worker(client, started=1):
-    """Calls Hello with this release's protocol number.  Returns the metadata of a worker's further calls."""
+def worker_name(store_id="", started=1):
+    """The metadata of a worker's call, with this release's protocol number."""
     number = re.search(r"#define PINFOLD_PROTOCOL (\d+)", (ROOT / "src/base/protocol_number.h").read_text())[1]
-    store_id = client.call("pinfold.v1.Workers/Hello", pinfold_worker=f"{number}::{started}")["store_id"]
     return {"pinfold_worker": f"{number}:{store_id}:{started}"}
+
+
+def greet_as_worker(client, started=1):
+    """Calls Hello.  Returns the metadata of a worker's further calls."""
+    return worker_name(client.call("pinfold.v1.Workers/Hello", **worker_name(started=started))["store_id"], started)
 
 
 def as_dict(message):
