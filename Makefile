@@ -56,7 +56,7 @@ test: ## unit and contract tests, the simulation, and a system test of each feat
 	@tools/setup --test || { echo "0 passed, 1 failed"; exit 1; }
 	@KUBO_QUICK=1 tools/test-run test
 
-test-asan: ## unit tests and fuzz corpora under ASan and UBSan
+test-asan: ## unit tests, fuzz corpora and the longer store tests under ASan and UBSan
 	@tools/setup --asan || { echo "0 passed, 1 failed"; exit 1; }
 	@tools/test-run asan
 

@@ -36,7 +36,8 @@ inc = include_directories('src')
 # lld needs a third of the CPU time of GNU ld for these, and half that of mold or gold.
 lld = ['-fuse-ld=lld', '-Wl,--threads=1']
 fast_link = declare_dependency(link_args: cc.has_multi_link_arguments(lld) ? lld : [])
-cmocka = [dependency('cmocka'), fast_link]
+# The tests' own code compiles in less than half the time without optimisation.  The code that they test keeps it.
+cmocka = [dependency('cmocka'), fast_link, declare_dependency(compile_args: ['-O0', '-U_FORTIFY_SOURCE'])]
 threads = dependency('threads')
 
 # Each folder of src/ is one static library that links only the folders below

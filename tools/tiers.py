@@ -4,7 +4,7 @@ import dataclasses
 from collections.abc import Iterable
 
 KINDS = frozenset({"unit", "contract", "sim", "fuzz", "fault", "style", "system"})
-MODIFIERS = frozenset({"cql", "go", "more", "full", "soak", "threads", "once", "slow", "no-tsan"})
+MODIFIERS = frozenset({"asan", "cql", "go", "more", "full", "soak", "threads", "once", "slow", "no-tsan"})
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,25 +36,27 @@ class Stage:
 
 LATER = {"more", "full"}
 NOT_UNDER_ASAN = {"once", "slow", "full"}
-CORPORA = Selection({"fuzz"}, NOT_UNDER_ASAN | LATER)
+ONLY_UNDER_ASAN = Selection({"fuzz", "asan"}, NOT_UNDER_ASAN | LATER)
 
 TIERS = {
     "check": [
-        Stage("release", Selection({"unit", "contract", "fuzz", "style"}, {"cql", "go", *LATER}), minutes=15, slower=2),
+        Stage("release", Selection({"unit", "contract", "fuzz", "style"}, {"asan", "cql", "go", *LATER}), minutes=15,
+              slower=2),
     ],
     "test": [
-        Stage("release", Selection(KINDS - {"style"}, LATER), but_not=CORPORA, minutes=45, slower=2, jobs_per_core=4),
+        Stage("release", Selection(KINDS - {"style"}, LATER), but_not=ONLY_UNDER_ASAN, minutes=45, slower=2,
+              jobs_per_core=4),
     ],
     "lint": [Stage("release", Selection({"style"}, LATER), minutes=30, slower=2, jobs_per_core=2)],
-    "asan": [Stage("asan-quick", Selection({"unit", "fuzz"}, NOT_UNDER_ASAN | LATER), minutes=30, slower=4)],
+    "asan": [Stage("asan-quick", Selection({"unit", "fuzz", "asan"}, NOT_UNDER_ASAN | LATER), minutes=30, slower=4)],
     "more": [
         Stage("release", Selection({"more", "fuzz"}, {"full"}), minutes=45, slower=2, jobs_per_core=4),
-        Stage("asan-quick", Selection({"contract"}, NOT_UNDER_ASAN | LATER), minutes=30, slower=4),
+        Stage("asan-quick", Selection({"contract"}, {"asan"} | NOT_UNDER_ASAN | LATER), minutes=30, slower=4),
         Stage("tsan", Selection({"threads"}, {"full", "no-tsan", "once"}), minutes=15, slower=2),
     ],
     "full": [
         Stage("release", Selection(KINDS), minutes=160, slower=2, whole=True),
-        Stage("asan", Selection({"unit", "contract", "sim", "fuzz", "system"}, {"once"}), minutes=60, slower=4),
+        Stage("asan", Selection({"unit", "contract", "sim", "fuzz", "system", "asan"}, {"once"}), minutes=60, slower=4),
         Stage("tsan", Selection({"unit", "contract", "sim", "threads"}, {"no-tsan", "once"}), minutes=30, slower=8),
     ],
     "cov": [Stage("cov", Selection(KINDS - {"style"}, {"full"}), minutes=60, slower=5, whole=True)],

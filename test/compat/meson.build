@@ -3,23 +3,23 @@ document_kinds = executable('document_kinds', 'document_kinds.c', dependencies: 
 compat_env = servers_env + {'OUR_CLIENT': our_client.full_path(), 'DOCUMENT_KINDS': document_kinds.full_path()}
 test('compat', find_program('python3'), args: files('compat_test.py'), depends: [pinfold, skew_clock],
   env: compat_env, suite: ['contract', 'no-tsan'], timeout: 300)
-# Each case loads its store anew.  So `make test` runs only some cases of the larger stores.
+# Each case loads its store anew.  So CI runs only some cases of the larger stores.
 replies = ['-k', 'audit_chains']
+older = ['contract', 'asan', 'no-tsan']
 foreach name, t : {
-  'rocksdb': ['RocksDb', ['contract', 'no-tsan']],
-  'scylla': ['SimulatedScylla', ['contract', 'cql', 'once']],
+  'rocksdb': ['RocksDb', older],
+  'scylla': ['SimulatedScylla', older + ['cql']],
   'cassandra': ['Cassandra', ['system', 'once', 'full']],
-  'eafb001b_rocksdb': ['ThirdRocksDb', ['system', 'once']],
-  'eafb001b_scylla': ['ThirdSimulatedScylla', ['contract', 'cql', 'once']],
+  'eafb001b_rocksdb': ['ThirdRocksDb', older],
+  'eafb001b_scylla': ['ThirdSimulatedScylla', older + ['cql']],
   'eafb001b_cassandra': ['ThirdCassandra', ['system', 'once', 'full']],
-  'ab974c57_rocksdb': ['FourthRocksDb', ['system', 'once']],
-  'ab974c57_scylla': [['FourthSimulatedScylla', replies, '-k', 'damage', '-k', 'queued_mail'],
-                      ['contract', 'cql', 'once']],
+  'ab974c57_rocksdb': ['FourthRocksDb', older],
+  'ab974c57_scylla': [['FourthSimulatedScylla', replies, '-k', 'damage', '-k', 'queued_mail'], older + ['cql']],
   'ab974c57_scylla_all': ['FourthSimulatedScylla', ['contract', 'cql', 'once', 'full']],
   'ab974c57_cassandra': ['FourthCassandra', ['system', 'once', 'full']],
-  '30357931_rocksdb': [['FifthRocksDb', replies, '-k', 'sites', '-k', 'cancelled'], ['system', 'once']],
+  '30357931_rocksdb': [['FifthRocksDb', replies, '-k', 'sites', '-k', 'cancelled'], older],
   '30357931_rocksdb_all': ['FifthRocksDb', ['system', 'once', 'more']],
-  '30357931_scylla': [['FifthSimulatedScylla', replies], ['contract', 'cql', 'once']],
+  '30357931_scylla': [['FifthSimulatedScylla', replies], older + ['cql']],
   '30357931_scylla_all': ['FifthSimulatedScylla', ['contract', 'cql', 'once', 'full']],
   '30357931_cassandra': ['FifthCassandra', ['system', 'once', 'full']],
   'b68b5379_rocksdb': [['SixthRocksDb', replies], ['system', 'once']],

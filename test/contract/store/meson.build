@@ -17,6 +17,7 @@ store_fixture = declare_dependency(
 
 store_contracts = [backend_contract]
 full_if_sanitized = get_option('b_sanitize') == 'none' ? [] : ['full']
+slow_on_scylla = ['care', 'damage_index', 'failure', 'list', 'list_all', 'orphans', 'queue', 'scan']
 have_threads = ['change', 'list', 'queue'] # over a cluster the others only wait for answers
 foreach t : ['audit', 'care', 'change', 'documents', 'event_log', 'failure', 'damage_index', 'list', 'list_all', 'orphans', 'queue', 'recount', 'scan', 'state']
   exe = executable('store_' + t + '_contract', 'store_' + t + '_contract.c',
@@ -29,7 +30,8 @@ foreach t : ['audit', 'care', 'change', 'documents', 'event_log', 'failure', 'da
   endforeach
   # system/cassandra and system/cassandra_contracts run these against a real node.
   test('store_' + t + '/scylla', exe, args: 'scylla', timeout: 600, env: fakescylla,
-    priority: 28, suite: ['contract', 'cql'] + full_if_sanitized + (t in have_threads ? [] : ['no-tsan']))
+    priority: 28, suite: ['contract', 'cql'] + (t in slow_on_scylla ? ['asan'] : full_if_sanitized)
+      + (t in have_threads ? [] : ['no-tsan']))
 endforeach
 
 test('real_nodes', executable('real_nodes_test', 'real_nodes_test.c', dependencies: store_fixture),
