@@ -1,4 +1,4 @@
-/* The version of the protocol between Pinfold's own programs. */
+/* protocol_number.h -- the version of the protocol between Pinfold's own programs. */
 #pragma once
 
 /* Servers and workers work together only if their numbers are equal, and the command line refuses

@@ -187,6 +187,11 @@ const char *command_word(const char *word)
 	return strcmp(word, "peer") == 0 ? "node" : word;
 }
 
+const char *option_alias(const char *name)
+{
+	return strcmp(name, "copies") == 0 ? "replicas" : NULL;
+}
+
 /* Does `words` begin with the first `n` of argv?  Sets *whole if that is all of it. */
 static bool begins(const char *words, char **argv, size_t n, bool *whole)
 {
@@ -274,8 +279,9 @@ static void add_options(struct parse *p, const struct command *command)
 
 	for (size_t i = 0; (o = command_option_at(command, i)); i++) {
 		add_option(p, o->name, o->arg, (struct known){ 0 });
-		if (strcmp(o->name, "copies") == 0)
-			add_option(p, "replicas", o->arg, (struct known){ .name = o->name });
+		if (option_alias(o->name))
+			add_option(p, option_alias(o->name), o->arg,
+				   (struct known){ .name = o->name });
 	}
 	add_option(p, "help", false, (struct known){ 0 });
 	if (!(command->takes & TAKES_CONFIG))

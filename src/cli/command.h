@@ -108,6 +108,9 @@ const char *option_choices(const char *arg, struct arena *mem);
 /* The first word of a command, with the alias "peer" replaced by "node". */
 const char *command_word(const char *word);
 
+/* The other documented name of an option, or NULL. */
+const char *option_alias(const char *name);
+
 /* Appends the help of all commands, of those that begin with `words`, or of one.  The help of all
  * has only the commands that a new user needs, unless `every_command`. */
 void help_overview(struct buf *out, const char *words, bool every_command);

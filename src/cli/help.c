@@ -739,6 +739,8 @@ static void put_fish_options(struct buf *out, const struct command *c, const cha
 		const char *words = list ? fish_names(list, mem) : option_choices(o->arg, mem);
 
 		put_fish_option(out, when, o->name, words, o->arg, o->help);
+		if (option_alias(o->name))
+			put_fish_option(out, when, option_alias(o->name), words, o->arg, o->help);
 	}
 }
 

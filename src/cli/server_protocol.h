@@ -19,4 +19,5 @@ struct reply_head { /* a missing header is "" */
 	const char *exposed;      /* Access-Control-Expose-Headers */
 };
 
+/* A reply of Pinfold that names no number has protocol 0. */
 struct server_protocol server_protocol_of(struct reply_head head);

@@ -211,7 +211,7 @@ class Usage(Case):
 
     def test_fish_completes_words_and_options(self):
         check = self.run_it("completion", "fish").stdout
-        for line in ("pinfold ", "pinfold pin u", "pinfold pin add --cop", "pinfold pin add ", "pinfold pin add --mode ", "pinfold doc ",
+        for line in ("pinfold ", "pinfold pin u", "pinfold pin add --repl", "pinfold pin add ", "pinfold pin add --mode ", "pinfold doc ",
                      "pinfold up --log-l", "pinfold up --log-level w"):
             check += f"\necho == {line!r}; complete -C '{line}'"
         out = subprocess.run(["fish", "--no-config"], input=check, capture_output=True, text=True, check=True,
@@ -219,7 +219,7 @@ class Usage(Case):
         first, second, third, fourth, *choices = (part.split("\n")[1:-1] for part in out.split("== ")[1:])
         self.assertIn("pin", first)
         self.assertEqual(second, ["update\tChange a pin's name, tags, metadata, expiry or placement."])
-        self.assertEqual(third, ["--copies\tNumber of copies: 2, a range such as 2-3, or all."])
+        self.assertEqual(third, ["--replicas\tNumber of copies: 2, a range such as 2-3, or all."])
         self.assertEqual(fourth, ["fish/"])  # files alone
         self.assertEqual([[line.split("\t")[0] for line in c] for c in choices],
                          [["direct", "recursive"], ["config", "man", "metrics"], ["--log-level"], ["warn"]])

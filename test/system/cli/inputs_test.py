@@ -84,7 +84,8 @@ class Lists(servers.Story):
     def test_what_is_not_text_stops_a_list_with_one_message(self):
         with zipfile.ZipFile(self.dir / "pins.xlsx", "w") as workbook:
             workbook.writestr("xl/sharedStrings.xml", f"\n{A}\n{B}\n{C}\n")
-        for data, line, added in (((self.dir / "pins.xlsx").read_bytes(), 1, []), (f"{A}\n{B}\n".encode("utf-16"), 1, []),
+        for data, line, added in (((self.dir / "pins.xlsx").read_bytes(), 1, []),
+                                  (f"{A}\n{B}\n".encode("utf-16"), 1, []),
                                   (f"cid,name\n{A},a\n{B},é\n{C},è\n".encode("cp1252"), 3, [A])):
             pins, said = self.add(data, code=1)
             self.assertEqual([pin[0] for pin in pins], added)

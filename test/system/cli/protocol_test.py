@@ -31,9 +31,10 @@ class Protocol(servers.Story):
 
     def test_each_kind_of_request_refuses_a_server_without_a_number(self):
         for args in (["status"], ["pin", "ls", "--lost"], ["pin", "get", "unknown"], ["cat", self.pin],
-                     ["drift", "--foreign"], ["store", "backup", self.dir / "backup"], ["pin", "rm", self.pin, self.pin],
-                     ["pin", "rm", "--tag", "a", "--yes"], ["pin", "add", cid_of("new")], ["pin", "add", "-"],
-                     ["add", __file__, servers.__file__], ["migrate", "-"], ["key", "create"]):
+                     ["drift", "--foreign"], ["store", "backup", self.dir / "backup"],
+                     ["pin", "rm", self.pin, self.pin], ["pin", "rm", "--tag", "a", "--yes"],
+                     ["pin", "add", cid_of("new")], ["pin", "add", "-"], ["add", __file__, servers.__file__],
+                     ["migrate", "-"], ["key", "create"]):
             with self.subTest(args):
                 out = self.through(*args, code=1, rewrite=without_number)
                 self.assertEqual((out.stdout, self.changes()), ("", []))

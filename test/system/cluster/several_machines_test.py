@@ -72,6 +72,7 @@ class Readiness(Machines):
             self.assertEqual(health(g), "NOT_SERVING")
             for reply in (p.ask("POST", "/v1/pins", {"cid": cid_of(1)}), p.ask("GET", "/pins")):
                 self.assertEqual((reply.status, b"quorum" in reply.body), (503, True))
+            self.assertEqual(p.ask("GET", "/v1/system").json["subcode"], "no_database")
             self.assertEqual(g.error("pinfold.v1.Pins/List")[0], "UNAVAILABLE")
             self.assertEqual(p.ask("GET", "/healthz").status, 200)
             self.assertIn(b"\ncluster_shards_owned 0", p.ask("GET", "/metrics").body)

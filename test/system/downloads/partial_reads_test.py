@@ -4,6 +4,7 @@ usage: partial_reads_test.py Damaged|Reported|RemoteDamaged|RemoteReported
 """
 
 import io
+import json
 import os
 import re
 import tarfile
@@ -204,6 +205,18 @@ class Unfinished(Site):
         self.assertEqual(self.ask("/content", format="car").status, 409)
         self.p.ask("POST", "/v1/deny", {"cid": servers.cid_of(last)})
         self.assertEqual(self.ask("/content", format="car", partial="true").status, 403)
+
+    def test_a_saved_car_is_continued_or_starts_again_if_it_has_other_blocks(self):
+        root = self.node.put_node(*(self.node.put_block(os.urandom(20)) for _ in range(3)))
+        self.pin = json.loads(self.cli("pin", "add", root, "--wait", "--json").stdout)["id"]
+        whole = self.ask("/content", format="car").body
+        leaf = 1 + 36 + 20  # its length, CID and data
+        for n, saved in enumerate((whole[:-leaf], whole[:-2 * leaf] + whole[-leaf:])):
+            car = self.dir / f"{self.pin}-{n}.car"
+            part = car.with_name(f"{car.name}.{root[-8:]}.part")
+            part.write_bytes(saved)
+            self.cli("get", self.pin, "--car", "-o", str(car))
+            self.assertEqual((car.read_bytes(), part.exists()), (whole, False))
 
     def test_other_layouts(self):
         for flags in (["--raw-leaves=false", "--max-directory-links=2", "--max-hamt-fanout=8"], ["--hash=blake3"]):
