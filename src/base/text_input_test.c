@@ -64,7 +64,7 @@ static void any_split_gives_the_same_text_and_error(void **state UNUSED)
 		if (!slice_eq_str(buf_slice(&out), cases[i].text) || ok != !cases[i].error)
 			fail_msg("case %zu gave %d and \"%.*s\"", i, ok,
 				 SLICE_FMT(buf_slice(&out)));
-		if (!ok)
+		if (cases[i].error)
 			assert_true(slice_starts_with(slice_str(err.text), cases[i].error));
 	}
 }

@@ -648,7 +648,7 @@ class Resume(Base):
             if len(batches) == 1 and request.path == "/v1/migration/pins":
                 self.assertEqual(reply.status, 200)
                 process.kill()
-            return reply.status, {}, reply.body
+            return reply.status, {"Pinfold-Protocol": reply.headers["Pinfold-Protocol"]}, reply.body
 
         proxy = Http(self, relay)
         with open(self.file("stdin", stdin)) as source:
