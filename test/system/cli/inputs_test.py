@@ -149,7 +149,7 @@ class Lists(servers.Story):
         file = self.dir / "policy.json"
         file.write_text('{"max_ttl": "2w"}')
         self.p.cli("policy", "set", str(file), "--owner", "limited")
-        self.assertRegex(self.p.cli("policy", "show", "--owner", "limited").stdout, '"(2w|14d)"')
+        self.assertIn('"2w"', self.p.cli("policy", "show", "--owner", "limited").stdout)
         file.write_text('{"max_priority": null}')
         self.assertIn("not null", self.p.cli("policy", "set", str(file), "--owner", "limited", code=1).stderr)
 
