@@ -130,6 +130,27 @@ bool text_decode(struct text_decoder *decoder, struct slice bytes, bool end, str
 		decoder->line_ends + 1, encoding ? encoding : "UTF-8");
 }
 
+bool text_check_file(int fd, const char *encoding, struct err *err)
+{
+	CLEANUP(text_decoder_free) struct text_decoder decoder = { .encoding = encoding };
+	CLEANUP(buf_free) struct buf text = { 0 };
+	off_t at = lseek(fd, 0, SEEK_CUR);
+	uint8_t chunk[READ_SIZE];
+	ssize_t n;
+
+	do {
+		n = pread(fd, chunk, sizeof(chunk), at);
+		if (n < 0)
+			return err_set(err, ERR_INVALID, "cannot read the input: %s",
+				       strerror(errno));
+		at += n;
+		text.len = 0;
+		if (!text_decode(&decoder, SLICE_OF(chunk, (size_t)n), n == 0, &text, err))
+			return false;
+	} while (n > 0);
+	return true;
+}
+
 void text_decoder_free(struct text_decoder *decoder)
 {
 	if (decoder->converter)

@@ -34,6 +34,9 @@ bool text_encoding_check(const char *encoding, struct err *err) MUST_CHECK;
 bool text_decode(struct text_decoder *decoder, struct slice bytes, bool end, struct buf *out,
 		 struct err *err) MUST_CHECK;
 
+/* Decodes the rest of a regular file without moving its offset, and fails as text_decode() would. */
+bool text_check_file(int fd, const char *encoding, struct err *err) MUST_CHECK;
+
 /* Frees what the decoder holds, not the struct. */
 void text_decoder_free(struct text_decoder *decoder);
 

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/counted.h"
+#include "base/text_input.h"
 #include "cli/client.h"
 #include "cli/client_tries.h"
 #include "cli/cmd/cmd_pin.h"
@@ -414,6 +415,10 @@ static void print_summary(const struct bulk *b, enum exit_code code)
 		fprintf(stderr, "%s%s %s, %" PRIu64 " refused in %.1f s\n",
 			b->interrupted ? "interrupted: " : "", counted(b->done, say->noun).text,
 			say->done, b->bad, progress_seconds(&b->progress));
+	if (b->broken && b->done > 0)
+		fputs("Those entries have taken effect. Leave them out when you send the list "
+		      "again.\n",
+		      stderr);
 	if (b->interrupted)
 		fprintf(stderr,
 			"Up to %s had been sent without a reply; `pinfold %s` "
@@ -427,9 +432,18 @@ static enum exit_code stream(struct invocation *in, enum list_use use, const jso
 			     struct pin_watch *watch)
 {
 	struct bulk b = { .use = use, .defaults = defaults, .watch = watch };
-	enum exit_code code = client_open(in, &b.client);
+	enum exit_code code;
 	struct stat st;
+	struct err err;
 
+	if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode))
+		b.total_bytes = (uint64_t)st.st_size;
+	/* The user will send the file again with another encoding, so none of it may take effect. */
+	if (b.total_bytes > 0 && !text_check_file(STDIN_FILENO, given(in, "encoding"), &err)) {
+		fprintf(stderr, "pinfold: %s Nothing was sent.\n", text_cleaned(err.text, in->mem));
+		return EXIT_FAILED;
+	}
+	code = client_open(in, &b.client);
 	if (!code)
 		code = client_check_protocol(&b.client);
 	if (code) {
@@ -445,8 +459,6 @@ static enum exit_code stream(struct invocation *in, enum list_use use, const jso
 							     .refused = on_refused,
 							     .takes_roots = is_given(in, "roots"),
 							     .encoding = given(in, "encoding") });
-	if (fstat(STDIN_FILENO, &st) == 0 && S_ISREG(st.st_mode))
-		b.total_bytes = (uint64_t)st.st_size;
 	if (isatty(STDIN_FILENO))
 		fprintf(stderr, "Reading %s, one per line; press Ctrl-D to finish.\n",
 			words[use].items);

@@ -90,8 +90,24 @@ class Lists(servers.Story):
             pins, said = self.add(data, code=1)
             self.assertEqual([pin[0] for pin in pins], added)
             self.assertEqual(said.count("line "), 1, said)
+            self.assertEqual("Leave them out" in said, bool(added), said)
             self.assertRegex(said, f"line {line}: .*--encoding.*workbook must be saved as CSV")
             self.assertEqual(self.p.ask("POST", "/v1/bulk/parse", raw=data).status, 400)
+
+    def test_a_file_in_another_encoding_changes_nothing_and_can_be_sent_again(self):
+        rows = "".join(f"{cid_of(n)},row {n}\n" for n in range(2000))
+        file = self.dir / "pins.csv"
+        file.write_bytes(f"cid,name\n{rows}{A},Café\n".encode("cp1252"))
+
+        def add(*options):
+            with file.open("rb") as stdin:
+                return subprocess.run([servers.PROGRAM, "pin", "add", "-", "--owner", "excel", *options], stdin=stdin,
+                                      env=self.p.env(), capture_output=True, text=True, check=False)
+
+        refused = add()
+        self.assertEqual((refused.returncode, self.pins("excel")), (1, []))
+        self.assertRegex(refused.stderr, "line 2002: .*--encoding.*Nothing was sent")
+        self.assertIn("2,001 pins accepted", add("--encoding", "Windows-1252").stderr.replace("2001", "2,001"))
 
     def test_an_entry_overrides_the_gateway_option_in_either_spelling(self):
         lines = [{"cid": A}, {"cid": B, "gateway": "on"}, {"cid": C, "meta": {"pinfold.gateway": "on"}}]
