@@ -91,8 +91,11 @@ static enum exit_code refuse_old_server(struct client *client)
 		fprintf(stderr,
 			"pinfold: The server at %s is too old: it has protocol %lu, and this "
 			"program needs protocol %d.\nUpgrade and restart the server, or use the "
-			"pinfold program of the server's release.\n",
-			client->base, client->protocol.number, PINFOLD_PROTOCOL);
+			"pinfold program of the server's release.%s\n",
+			client->base, client->protocol.number, PINFOLD_PROTOCOL,
+			client->protocol.number == 0
+				? " A proxy must pass the header Pinfold-Protocol."
+				: "");
 	client->has_said_too_old = true;
 	return EXIT_FAILED;
 }
