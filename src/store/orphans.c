@@ -8,14 +8,19 @@
 #include "store/shares.h"
 #include "store/usage_writes.h"
 
+static bool is_request(const struct request *r, struct slice owner, struct ulid id)
+{
+	return r->create && slice_eq(r->create->owner, owner) &&
+	       ulid_cmp(&r->create->request_id, &id) == 0;
+}
+
 static const struct request *request_with_row(const struct folded_view *view, struct slice owner,
 					      struct ulid id)
 {
 	for (size_t i = 0; i < view->n_requests; i++) {
 		const struct request *r = &view->requests[i];
 
-		if (request_has_row(r) && slice_eq(r->create->owner, owner) &&
-		    ulid_cmp(&r->create->request_id, &id) == 0)
+		if (request_has_row(r) && is_request(r, owner, id))
 			return r;
 	}
 	return NULL;
@@ -128,23 +133,42 @@ struct slice orphan_cid(size_t i, const void *row)
 	return cid;
 }
 
+/* Stops the charge for the pin of an orphaned row, and records its end if its request has one. */
+static void end_orphaned_pin(struct store *store, const struct derivation *how,
+			     const struct view_wanted *of, const struct owner_pin *pin)
+{
+	struct folded_view folded = view_fold(of->view, of->bucket, how->out->mem);
+
+	if (request_with_row(&folded, pin->owner, pin->request_id))
+		return; /* only the row's key is wrong, and the pin has another row */
+	usage_writes(how, of->view, pin, pin, NULL, clock_wall_us(store->options.clock));
+	for (size_t i = 0; i < folded.n_requests; i++)
+		if (is_request(&folded.requests[i], pin->owner, pin->request_id))
+			end_record_write(store, of->view, &folded.requests[i], pin, how->out);
+}
+
 /* `row` is as it is stored now. */
-static bool remove_orphan(struct store *store, enum table table, const void *row, uint64_t version,
-			  struct err *err)
+static bool remove_orphan(struct store *store, enum table table, const void *row,
+			  const struct view_wanted *of, uint64_t version, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct write_list out = { .mem = mem };
-	struct derivation how = { .out = &out, .writer = (uint16_t)store->options.instance };
+	struct derivation how = { .out = &out,
+				  .version = version,
+				  .writer = (uint16_t)store->options.instance,
+				  .cluster = !store_serial(store),
+				  .anew = true };
 	const struct owner_pin *pin = table == TABLE_OWNER_PINS ? row : NULL;
 
 	if (pin && !claims_recent(store, mem, &how.claims, err))
 		return false;
-	how.version = version;
 	write_list_add(&out, (struct store_write){ .table = table,
 						   .kind = WRITE_DELETE,
 						   .version = how.version,
 						   .row = row });
 	share_writes(&how, pin, NULL);
+	if (pin)
+		end_orphaned_pin(store, &how, of, pin);
 	if (!write_usage_first(store, &out, err))
 		return false;
 	/* The totals may never have had the row, or somebody else may remove it too. */
@@ -210,7 +234,7 @@ static bool remove_if_still_orphan(struct store *store, size_t i, const struct v
 		if (!judge(store, i, &row, 1, of, stored, mem, err))
 			return false;
 	}
-	return !*stored || remove_orphan(store, derived[i].table, *stored, version, err);
+	return !*stored || remove_orphan(store, derived[i].table, *stored, of, version, err);
 }
 
 static bool judge_held(struct store *store, size_t i, const void *const *rows, size_t n,

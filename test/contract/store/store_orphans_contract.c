@@ -4,6 +4,7 @@
 #include "base/attr.h"
 #include "lib/failing_store.h"
 #include "store/orphans.h"
+#include "store/usage_log.h"
 #include "store_fixture.h"
 
 #define NONE ((struct slice){ NULL, 0 })
@@ -114,6 +115,40 @@ static void rows_whose_truth_is_gone_go_in_one_round(void **state)
 		fixture_teardown(state);
 		fixture_setup(state);
 	}
+}
+
+/* The sum of the changes in the usage events of owner "a". */
+static int64_t metered_bytes(struct fixture *fx)
+{
+	int64_t sum = 0;
+	struct err err;
+
+	for (uint8_t shard = 0; shard < USAGE_SHARDS; shard++) {
+		const struct event_query query = { .stream = usage_stream(SLICE_LIT("a"), fx->mem),
+						   .shard = shard,
+						   .until_us = START_US + US_PER_DAY,
+						   .limit = 100 };
+		const struct event_row **rows;
+		size_t n;
+
+		MUST(store_events(fx->store, &query, fx->mem, &rows, &n, &err));
+		for (size_t i = 0; i < n; i++)
+			sum += (int64_t)rows[i]->amount;
+	}
+	return sum;
+}
+
+static void a_pin_whose_row_is_removed_is_no_longer_charged(void **state)
+{
+	struct fixture *fx = *state;
+	struct orphan_walk *w = orphan_walk_new(fx->store);
+
+	three_named_pins(fx);
+	assert_int_equal(metered_bytes(fx), 300);
+	lose_truth(fx, cid_no(fx, 1));
+	assert_int_equal(walk(w, 1000, 1), lost_rows(fx));
+	assert_int_equal(metered_bytes(fx), 200);
+	orphan_walk_free(w);
 }
 
 /* A CID whose facts cannot be read, then a table with a row that cannot. */
@@ -244,6 +279,8 @@ int main(int argc, char **argv)
 {
 	static const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(rows_whose_truth_is_gone_go_in_one_round,
+						fixture_setup, fixture_teardown),
+		cmocka_unit_test_setup_teardown(a_pin_whose_row_is_removed_is_no_longer_charged,
 						fixture_setup, fixture_teardown),
 		cmocka_unit_test_setup_teardown(a_walk_gets_past_what_cannot_be_read, fixture_setup,
 						fixture_teardown),
