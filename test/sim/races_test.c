@@ -449,7 +449,8 @@ static void a_found_copy_is_desired_only_after_its_entry_is_stored(void **state 
 			report->copy = (struct copy){ .peer_no = report->peer_no,
 						      .state = COPY_PINNED,
 						      .state_gen = (uint64_t)p->now_us,
-						      .stamp = (uint64_t)p->now_us };
+						      .stamp = (uint64_t)p->now_us,
+						      .found = FOUND_RECURSIVE };
 			pair_report(&p->first, report, 1);
 			p->reversed = reversed;
 			pair_begin(&p->first, pair_reconcile);
