@@ -268,7 +268,7 @@ class Waiting(WaitingPins):
         per_server = (counts["execute"] + counts["batch"]) / (c.now() - began) / self.SERVERS
         servers.say(f"requests per second and server: {per_server:.1f}")
         self.assertLessEqual(per_server, 20, counts)
-        self.assertEqual(modelled(c.server, peers=1, servers=1)["idle"], 20)
+        self.assertEqual(modelled(c.server, nodes=1, servers=1)["idle"], 20)
         self.assertGreaterEqual(counts["read wake"], 2 * 64, counts)
         before = c.scylla.count("read pin_ttl_queue")
         pin = c.server.pin(servers.cid_of("brief"), ttl="2s")
@@ -301,7 +301,7 @@ def modelled(server, **load):
 class Model(servers.Story):
     def test_an_import_and_a_repair_cost_about_what_the_model_says(self):
         c = cluster(self, "model", 4, planner_peers_refresh="1s")
-        model = modelled(c.server, pins=86400, peers=3, replicas=3, rate=1)  # a pin and a copy per second
+        model = modelled(c.server, pins=86400, nodes=3, replicas=3, rate=1)  # a pin and a copy per second
         imported = c.measure_whole(lambda: c.create_many(2 * BULK, 3), 6 * BULK)
         self.assertAlmostEqual(imported.total() / (2 * BULK) / model["import"], 1, delta=0.25, msg=imported)
         lost = c.kubos.pop(0)

@@ -79,7 +79,7 @@ class Repairs:
         corrupt(node, files[1][3])
         corrupt(node, files[2][2])
         self.assertIn(
-            "1 copies intact, 3 damaged, 3 repaired", p.cli("peer", "verify", node.id, "--deep", "--wait").stdout
+            "1 copy intact, 3 damaged, 3 repaired", p.cli("peer", "verify", node.id, "--deep", "--wait").stdout
         )
         for data, root, _, _ in files:
             self.assert_whole(node, root, data)

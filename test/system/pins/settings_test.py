@@ -49,7 +49,7 @@ def flags(settings):
         word
         for name, value in settings.items()
         for text in texts(name, value)
-        for word in ("--" + OPTIONS[name].replace("_", "-"), text)
+        for word in ("--" + OPTIONS[name].replace("peer_", "node_").replace("_", "-"), text)
     ]
 
 
