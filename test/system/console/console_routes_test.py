@@ -64,7 +64,7 @@ class Routes(servers.Story):
         self.assertEqual(parse(f"{a},{b},{c}").json["entries"], [{"line": 1, "pin": {"cid": x}} for x in (a, b, c)])
         self.assertIn("several columns", parse(f"1,{a},x").json["detail"])
         self.assertIn("1001 lines cannot be read", parse(f"{a}\n" + f"/ipfs/{a}/x\n" * 1001).json["detail"])
-        self.assertEqual(len(parse(f"{a}\n".encode() + b"\xff\x00\n").json["entries"]), 1)
+        self.assertRegex(parse(f"{a}\n".encode() + b"\xff\x00\n").json["detail"], "byte 60 .* is not UTF-8")
         self.assertEqual(p.ask("GET", "/v1/pins").json["pins"], [])
 
     def test_the_audit_log_is_read_newest_first(self) -> None:
