@@ -37,6 +37,7 @@ struct copy_tally copy_tally_of(const struct copy *copies, size_t n, struct remo
 
 	copy_counts_add(&tally.counts, copies, n, removed, 1);
 	for (size_t i = 0; i < n; i++) {
+		tally.sum += (unsigned __int128)copies[i].gen + copies[i].stamp;
 		if (copies[i].gen > tally.version)
 			tally.version = copies[i].gen;
 		if (copies[i].stamp > tally.version)

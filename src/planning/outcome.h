@@ -28,6 +28,8 @@ bool copy_counts_are_zero(const struct copy_counts *counts);
 struct copy_tally { /* what the copies of one CID count at one moment */
 	struct copy_counts counts;
 	uint64_t version; /* the highest of the copies, which orders the tallies of a CID */
+	unsigned __int128
+		sum; /* of all versions; it also grows with a report that arrives out of order */
 };
 
 /* The tally of all copies of one CID. */

@@ -77,15 +77,21 @@ static struct recount_entry *find_or_insert(struct recount *r, struct recount_ke
 	return &r->recent[i];
 }
 
-/* Some changes raise no version, so only a tally that comes from a change wins a tie. */
+/* Some changes raise no version.  The sum orders most of those, and a tally that comes from a change always wins a tie. */
+static bool is_newer(const struct copy_tally *tally, const struct copy_tally *than, bool is_change)
+{
+	if (tally->version != than->version)
+		return tally->version > than->version;
+	return is_change || tally->sum > than->sum;
+}
+
 static struct copy_counts replace(struct recount *r, struct recount_key key,
-				  const struct copy_tally *tally, bool wins_tie)
+				  const struct copy_tally *tally, bool is_change)
 {
 	struct recount_entry *entry = find_or_insert(r, key);
 	struct copy_counts change = tally->counts;
 
-	if (tally->version < entry->tally.version ||
-	    (tally->version == entry->tally.version && !wins_tie))
+	if (!is_newer(tally, &entry->tally, is_change))
 		return (struct copy_counts){ 0 };
 	copy_counts_combine(&change, &entry->tally.counts, -1);
 	entry->tally = *tally;
@@ -120,7 +126,7 @@ void recount_meet(struct recount *r, struct recount_key key, const struct copy_t
 		return;
 	if (key.bucket >= r->reached)
 		r->reached = key.bucket + 1;
-	replace(r, key, seen, true);
+	replace(r, key, seen, false);
 }
 
 struct copy_counts recount_note(struct recount *r, struct recount_key key,

@@ -149,12 +149,44 @@ static void a_late_pass_that_changed_nothing_does_not_undo_a_change(void **state
 	recount_reset(&recount);
 }
 
+static void the_later_of_two_tallies_with_one_version_counts(void **state UNUSED)
+{
+	const struct recount_key key = { .bucket = 1 };
+	struct copy copies[] = {
+		{ .peer_no = 1, .gen = 5, .state_gen = 5, .stamp = 9, .state = COPY_UNPINNED },
+		{ .peer_no = 2, .gen = 5, .state_gen = 1, .stamp = 2, .state = COPY_PINNED }
+	};
+	const struct copy_tally before = copy_tally_of(copies, 2, (struct removed_peers){ 0 });
+	struct recount recount = { 0 };
+	struct copy_tally after;
+
+	copies[1] = (struct copy){
+		.peer_no = 2, .gen = 5, .state_gen = 5, .stamp = 8, .state = COPY_UNPINNED
+	};
+	after = copy_tally_of(copies, 2, (struct removed_peers){ 0 });
+	assert_int_equal(before.counts.surplus, 1);
+
+	/* The change is stored while the scan's read is on its way. */
+	recount_read_begin(&recount);
+	recount_note(&recount, key, &(struct copy_counts){ .surplus = -1 }, &after);
+	recount_meet(&recount, key, &before);
+	assert_int_equal(recount.sum.surplus, 0);
+	recount_reset(&recount);
+
+	/* Its write has timed out, so only a pass without a change reports it. */
+	recount_meet(&recount, key, &before);
+	recount_note(&recount, key, &(struct copy_counts){ 0 }, &after);
+	assert_int_equal(recount.sum.surplus, 0);
+	recount_reset(&recount);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(changes_that_overlap_reads_are_counted_once),
 		cmocka_unit_test(a_large_store_is_counted_exactly_in_bounded_memory),
 		cmocka_unit_test(a_late_pass_that_changed_nothing_does_not_undo_a_change),
+		cmocka_unit_test(the_later_of_two_tallies_with_one_version_counts),
 	};
 	return cmocka_run_group_tests_name("role/recount", tests, NULL, NULL);
 }
