@@ -6,8 +6,6 @@
 #include <unistd.h>
 #include <unistr.h>
 
-#include "base/log.h"
-
 #define READ_SIZE       4096
 #define VALUE_FILE_MAX  ((size_t)64 << 10)
 #define VALUE_MAX       4094
@@ -223,32 +221,22 @@ bool text_read_file(const char *path, size_t max, struct arena *mem, struct slic
 	return ok;
 }
 
-bool text_read_first_line(const char *path, struct arena *mem, const char **out, bool *has_more,
-			  struct err *err)
+bool text_read_value(const char *path, struct arena *mem, const char **out, struct err *err)
 {
-	struct slice text = SLICE_LIT(""), rest;
+	struct slice text = SLICE_LIT("");
 
 	if (!text_read_file(path, VALUE_FILE_MAX, mem, &text, err))
 		return false;
-	rest = text_trim(text);
-	text = text_trim(slice_cut(&rest, '\n'));
-	*has_more = rest.len > 0;
+	text = text_trim(text);
 	if (text.len == 0)
 		return err_set(err, ERR_INVALID, "The file is empty.");
+	if (slice_count(text, '\n') > 0)
+		return err_set(err, ERR_INVALID,
+			       "The file has several lines. Remove all but the line with the "
+			       "value, including any comment.");
 	if (text.len > VALUE_MAX)
 		return err_set(err, ERR_INVALID, "Expected one line of text of at most %d bytes.",
 			       VALUE_MAX);
 	*out = (const char *)arena_copy(mem, text).ptr;
-	return true;
-}
-
-bool text_read_value(const char *path, struct arena *mem, const char **out, struct err *err)
-{
-	bool has_more;
-
-	if (!text_read_first_line(path, mem, out, &has_more, err))
-		return false;
-	if (has_more)
-		log_warn(TEXT_FURTHER_LINES, path);
 	return true;
 }

@@ -54,12 +54,7 @@ struct slice text_trim(struct slice text);
 bool text_read_file(const char *path, size_t max, struct arena *mem, struct slice *out,
 		    struct err *err) MUST_CHECK;
 
-/* The first non-blank line of a small file, trimmed.  *has_more: another line is not blank. */
-bool text_read_first_line(const char *path, struct arena *mem, const char **out, bool *has_more,
-			  struct err *err) MUST_CHECK;
-
-#define TEXT_FURTHER_LINES "%s has further lines; only the first is used, even if it is a comment"
-
-/* The same for a file with one value, such as a key or an address.  It logs a warning for a further line. */
+/* The only non-blank line of a file with one value, such as a key or an address, trimmed.  A second
+ * line is refused, because nothing shows which of the two is a comment. */
 bool text_read_value(const char *path, struct arena *mem, const char **out,
 		     struct err *err) MUST_CHECK;

@@ -95,21 +95,18 @@ static void apply(struct load *l, const struct option_row *row, const char *text
 		note(l, row, text, source, place);
 }
 
-/* The first line of a file that holds a secret. */
+/* NULL after a problem. */
 static const char *read_secret(struct load *l, const struct option_row *row, const char *path,
 			       const char *place)
 {
 	const char *secret;
-	bool has_more;
 	struct err why;
 
-	if (!text_read_first_line(path, l->mem, &secret, &has_more, &why)) {
+	if (!text_read_value(path, l->mem, &secret, &why)) {
 		problem(l, "%s_file: cannot read a secret from %s (%s): %s", row->name, path, place,
 			why.text);
 		return NULL;
 	}
-	if (has_more)
-		buf_printf(&l->warnings, "%s_file: " TEXT_FURTHER_LINES "\n", row->name, path);
 	return secret;
 }
 

@@ -19,6 +19,6 @@ const char *config_kubo_shown(const char *text, struct arena *mem);
  * those to come. */
 void config_kubo_finish(struct config *config);
 
-/* The first line of the file, without its end; NULL: it cannot be read, is empty or is longer
+/* The only line of the file; NULL: it cannot be read, is empty, has several lines or is longer
  * than 4 KiB. */
 const char *config_secret_file(const char *path, struct arena *mem, struct err *err);

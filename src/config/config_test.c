@@ -350,19 +350,19 @@ static void what_is_insecure_is_told(void **state)
 	assert_string_equal(f->result.warnings, "");
 }
 
-static void a_further_line_in_a_secret_file_is_a_warning(void **state)
+static void a_secret_file_with_several_lines_is_refused(void **state)
 {
 	struct fixture *f = *state;
-	const char *path = write_file(f, "secret", "sesame\r\n \r\n");
+	const char *path = write_file(f, "secret", "\r\nsesame\r\n \r\n");
 	const char *variable = arena_printf(f->mem, "PINFOLD_OFFSITE_BACKUP_KEY_FILE=%s", path);
 
 	assert_true(load(f, NULL, LIST(variable), NULL));
 	assert_string_equal(f->result.warnings, "");
 	write_file(f, "secret", "# the passphrase\nsesame\n");
-	assert_true(load(f, NULL, LIST(variable), NULL));
-	assert_string_equal(f->result.config.offsite.backup_key, "# the passphrase");
-	assert_non_null(strstr(f->result.warnings, "offsite.backup_key_file"));
-	assert_null(strstr(f->result.warnings, "sesame"));
+	assert_false(load(f, NULL, LIST(variable), NULL));
+	assert_non_null(strstr(f->err.text, path));
+	assert_non_null(strstr(f->err.text, "several lines"));
+	assert_null(strstr(f->err.text, "sesame"));
 }
 
 static void sizes_have_units(void **state UNUSED)
@@ -501,7 +501,7 @@ int main(void)
 		TEST(variables_of_ipfs_cluster_are_read),
 		TEST(a_batch_of_0_in_ipfs_cluster_is_taken),
 		TEST(what_is_insecure_is_told),
-		TEST(a_further_line_in_a_secret_file_is_a_warning),
+		TEST(a_secret_file_with_several_lines_is_refused),
 		cmocka_unit_test(sizes_have_units),
 		cmocka_unit_test(the_nearest_name_is_suggested_if_it_is_near),
 		TEST(strangers_in_the_environment_are_told),

@@ -41,8 +41,7 @@ static const char *current_value(struct credential c, struct arena *mem)
 {
 	const char *line;
 
-	if (c.file &&
-	    text_read_first_line(c.file, mem, &line, &(bool){ false }, &(struct err){ 0 }))
+	if (c.file && text_read_value(c.file, mem, &line, &(struct err){ 0 }))
 		return line;
 	return c.value;
 }

@@ -219,6 +219,8 @@ class Lists(servers.Story):
         self.assertIn("iconv -f UTF-16", run(self.p, "status", "--key-file", file, code=2))
         file.write_text("two words")
         self.assertIn("--key-file: ", run(self.p, "status", "--key-file", file, code=2))
+        file.write_text(f"{self.p.key}\n# the admin key\n")
+        self.assertIn(f"{file}: The file has several lines", run(self.p, "status", "--key-file", file, code=2))
 
 
 class Files(servers.Story):
