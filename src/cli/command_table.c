@@ -848,11 +848,14 @@ const struct command commands[] = {
 	  "Writes one JSON line per pin to stdout or a new file. Of an owner's pins of one CID, "
 	  "only the newest is exported, without tags, zones and priority. --all-owners adds the "
 	  "field owner, which ipfs-cluster ignores. Each pin is allocated to the cluster peers of "
-	  "the nodes that hold it, using the peer map of the migration or --peer-map. Works while "
-	  "the server runs.",
+	  "the nodes that hold it, using the peer map of the migration or --peer-map. It fails "
+	  "if ipfs-cluster would lose content by importing the result. Works while the server runs.",
 	  cmd_store_export, .max_args = 1, .takes = TAKES_CONFIG | TAKES_JSON,
 	  .options = { { "owner", "NAME", "Owner whose pins are exported. Default: admin." },
 		       { "all-owners", NULL, "Export the pins of all owners." },
+		       { "force", NULL,
+			 "Export even if ipfs-cluster would lose content. Use it for `store import` "
+			 "or another reader." },
 		       PEER_MAP } },
 	{ "store import", "[FILE]", "Import pins exported by ipfs-cluster or by store export.",
 	  "Reads FILE or stdin. Also accepts the output of ipfs-cluster-ctl --enc=json pin ls and "

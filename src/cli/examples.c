@@ -157,7 +157,7 @@ static const struct {
 	{ "clock confirm", "pinfold clock confirm" },
 	{ "store restore", "pinfold store restore /backup/monday --data /var/lib/pinfold" },
 	{ "store restore", "pinfold store restore --replace pinfold-2026-03-02.tar" },
-	{ "store export", "pinfold store export pins.ndjson --all-owners" },
+	{ "store export", "pinfold store export pins.ndjson --all-owners --peer-map peers.json" },
 	{ "migrate", "pinfold migrate --from-ipfs-cluster http://127.0.0.1:9094 --dry-run" },
 	{ "migrate", "pinfold migrate pins.json --peer-map peers.json" },
 	{ "migrate finish", "pinfold migrate finish" },

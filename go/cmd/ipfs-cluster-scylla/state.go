@@ -77,7 +77,7 @@ func writeOutput(path string, write func(io.Writer) error) (err error) {
 		if missing == nil && target != path {
 			file, err = createLike(target, old)
 		} else {
-			file, err = os.Create(target)
+			file, err = os.OpenFile(target, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 		}
 		if err != nil {
 			return err

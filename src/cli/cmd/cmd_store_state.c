@@ -72,6 +72,8 @@ static bool write_all(int fd, const char *name, struct slice text, struct err *e
 	return true;
 }
 
+/* A pipe may lead to an import, so nothing is written from the first harmful page on.  The later
+ * pages are only counted. */
 static enum exit_code export_to(int fd, const char *name, struct state_export *x,
 				struct progress *progress)
 {
@@ -83,20 +85,20 @@ static enum exit_code export_to(int fd, const char *name, struct state_export *x
 		struct slice text;
 
 		code = state_export_next(x, mem, &text);
-		if (!code && !write_all(fd, name, text, &err))
+		if (!code && !state_export_is_refused(x) && !write_all(fd, name, text, &err))
 			code = offline_failed(&err);
 		progress_show(progress, x->pins, 0, -1);
 	} while (!code && x->cursor.len > 0);
 	progress_clear(progress);
 	buf_free(&x->cursor);
-	return code;
+	return code || !state_export_is_refused(x) ? code : state_export_refuse(x);
 }
 
 /* A file that is there is whole: what failed is taken away. */
 static enum exit_code export_to_file(const char *name, struct state_export *x,
 				     struct progress *progress)
 {
-	int fd = open(name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+	int fd = open(name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	enum exit_code code;
 	struct err err;
 	bool synced;
@@ -138,7 +140,7 @@ enum exit_code cmd_store_export(struct invocation *in)
 	CLEANUP(offline_close) struct offline o = { 0 };
 	CLEANUP(client_close) struct client client = { 0 };
 	const char *path = offline_path(in, &o), *owner = owner_of(in);
-	struct state_export x = { .client = &client };
+	struct state_export x = { .client = &client, .force = is_given(in, "force") };
 	bool owners = is_given(in, "all-owners");
 	struct peer_map map = { 0 };
 	struct progress progress;
@@ -167,7 +169,6 @@ enum exit_code cmd_store_export(struct invocation *in)
 			"%s had settings that ipfs-cluster's JSON format cannot "
 			"hold; they were exported without them\n",
 			counted(x.lossy, "pin").text);
-	state_export_warn(&x);
 	return EXIT_DONE;
 }
 

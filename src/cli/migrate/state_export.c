@@ -1,7 +1,5 @@
 #include "cli/migrate/state_export.h"
 
-#include <inttypes.h>
-
 #include "base/counted.h"
 #include "cli/migrate/migration.h"
 #include "cli/offline.h"
@@ -62,23 +60,32 @@ enum exit_code state_export_next(struct state_export *x, struct arena *mem, stru
 	return code;
 }
 
-void state_export_warn(const struct state_export *x)
+bool state_export_is_refused(const struct state_export *x)
 {
-	if (x->kept > 0)
-		fprintf(stderr,
-			"WARNING: The export lacks the kept content of %s.\n"
-			"WARNING: Export again when the replacements are pinned, or go back with "
-			"`pinfold pin restore ID`. They are among the pins in `pinfold pin ls "
-			"--all-owners --status queued,pinning,failed`.\n",
-			counted(x->kept, "replaced pin").text);
+	return !x->force && x->kept + x->unmapped > 0;
+}
+
+enum exit_code state_export_refuse(const struct state_export *x)
+{
+	(void)fputs("pinfold: The export failed, because ipfs-cluster would lose content by "
+		    "importing it.\n",
+		    stderr);
 	if (x->unmapped > 0)
-		fprintf(stderr,
-			"WARNING: %" PRIu64
-			" pins are not allocated to the ipfs-cluster peers of the nodes "
-			"that hold them.\n"
-			"WARNING: ipfs-cluster UNPINS such content when it imports this file.\n"
-			"WARNING: Export again with --peer-map FILE, once every pin is placed. "
-			"FILE is the "
-			"output of `ipfs-cluster-ctl --enc=json peers ls`.\n",
-			x->unmapped);
+		(void)fprintf(
+			stderr,
+			"%s not allocated to the ipfs-cluster peers of the nodes that hold the "
+			"content, so ipfs-cluster would unpin it. Export again with --peer-map "
+			"FILE, once every pin is placed. FILE is the output of `ipfs-cluster-ctl "
+			"--enc=json peers ls`.\n",
+			counted(x->unmapped, "pin is|pins are").text);
+	if (x->kept > 0)
+		(void)fprintf(
+			stderr,
+			"The export lacks the kept content of %s. Export again when the "
+			"replacements are pinned, or go back with `pinfold pin restore ID`. They "
+			"are among the pins in `pinfold pin ls --all-owners --status "
+			"queued,pinning,failed`.\n",
+			counted(x->kept, "replaced pin").text);
+	(void)fputs("If the export is not for ipfs-cluster, add --force.\n", stderr);
+	return EXIT_FAILED;
 }

@@ -952,7 +952,7 @@ class State(Case):
         return self.run_it("store", verb, *args, "--data", f"{self.home.name}/{data}", **more)
 
     def exported(self, data="data", *args):
-        return sorted(self.state("export", *args, data=data).stdout.split("\n")[:-1])
+        return sorted(self.state("export", "--force", *args, data=data).stdout.split("\n")[:-1])
 
     def test_nothing_is_lost_from_export_to_import_to_export(self):
         pins = [self.pin(i) for i in range(3000)]
@@ -963,7 +963,7 @@ class State(Case):
         by_cid = {pin["cid"]: pin for pin in pins}
         self.assertEqual({pin["cid"]: pin for pin in map(json.loads, first)}, by_cid)
         self.assertEqual(self.exported("data", "--json"), first, "it is JSON in any case")
-        self.assertIn("exported 3000 pins of admin", self.state("export", str(file)).stderr)
+        self.assertIn("exported 3000 pins of admin", self.state("export", "--force", str(file)).stderr)
         self.assertEqual(sorted(file.read_text().split("\n")[:-1]), first)
         self.state("import", str(file), data="other")
         self.assertEqual(self.exported("other"), first)
@@ -993,7 +993,7 @@ class State(Case):
         file = pathlib.Path(self.home.name, "all")
         for owner, numbers in (("admin", (1, 2)), ("you", (2, 3)), ("zoe", (2,))):
             self.state("import", "--owner", owner, stdin="".join(json.dumps(self.pin(i)) + "\n" for i in numbers))
-        self.assertIn("exported 5 pins of all owners", self.state("export", "--all-owners", str(file)).stderr)
+        self.assertIn("exported 5 pins of all owners", self.state("export", "--all-owners", "--force", str(file)).stderr)
         lines = [json.loads(line) for line in file.read_text().split("\n")[:-1]]
         self.assertEqual(sorted((pin.pop("owner"), pin["cid"]) for pin in lines),
                          sorted((o, self.pin(i)["cid"]) for o, i in (("admin", 1), ("admin", 2), ("you", 2), ("you", 3), ("zoe", 2))))
@@ -1026,7 +1026,7 @@ class State(Case):
         self.assertIn("already exists; choose a new file", self.state("export", str(file), code=1).stderr)
         self.assertEqual(file.read_text(), "mine")
         with open("/dev/full", "w") as full:
-            out = subprocess.run([PROGRAM, "store", "export", "--data", f"{self.home.name}/data"], env=self.env,
+            out = subprocess.run([PROGRAM, "store", "export", "--force", "--data", f"{self.home.name}/data"], env=self.env,
                                  stdout=full, stderr=subprocess.PIPE, text=True, timeout=60)
         self.assertEqual(out.returncode, 1)
         self.assertIn("No space left", out.stderr)

@@ -79,7 +79,7 @@ class Lists(servers.Story):
         self.assertIn("volé", run(self.p, "deny", "ls", "--json"))
         offline = ("--data", self.dir / "imported")
         run(self.p, "store", "import", *offline, *option, stdin=export)
-        self.assertIn("déjà", run(self.p, "store", "export", *offline))
+        self.assertIn("déjà", run(self.p, "store", "export", "--force", *offline))
 
     def test_what_is_not_text_stops_a_list_with_one_message(self):
         with zipfile.ZipFile(self.dir / "pins.xlsx", "w") as workbook:

@@ -304,7 +304,7 @@ class Options(servers.Story):
         until(lambda: not any(fcntl.ioctl(file, termios.FIONREAD, bytes(4))), "they are read")
 
     def written(self, where):
-        run = subprocess.run([servers.PROGRAM, "store", "export", *where], text=True, capture_output=True, timeout=servers.PATIENCE)
+        run = subprocess.run([servers.PROGRAM, "store", "export", "--force", *where], text=True, capture_output=True, timeout=servers.PATIENCE)
         return [json.loads(line)["cid"] for line in run.stdout.splitlines()]
 
     def test_store_scylla_batch_size(self):

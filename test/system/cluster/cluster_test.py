@@ -252,7 +252,7 @@ class Cluster(servers.Story):
         told = pinfold.cli("store", "backup", str(self.dir / "backup"), "--data", str(pinfold.dir), code=2).stderr
         self.assertIn("nodetool snapshot", told)  # and no store that may lie there from before is saved
         self.assertIn("restored from snapshots", pinfold.cli("store", "restore", str(self.dir), *where, code=2).stderr)
-        lines = pinfold.cli("store", "export", *where).stdout.splitlines()
+        lines = pinfold.cli("store", "export", "--force", *where).stdout.splitlines()
         self.assertEqual(len(lines), 1)
         pinfold.stop()
 

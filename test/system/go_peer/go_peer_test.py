@@ -472,7 +472,9 @@ class Commands(Simulated):
         peer.must("state", "import", "-f", "--rmin", "1", "--rmax", "2", "--allocs", peer.id, stdin=pin_lines(second))
         peer.must("state", "cleanup", "-f")
         self.assertFalse((peer.dir / "scylla-cursor").exists())
-        (self.home / "pins").touch(0o640)
+        peer.must("state", "export", "-f", self.home / "pins")
+        self.assertEqual((self.home / "pins").stat().st_mode & 0o777, 0o600)
+        (self.home / "pins").chmod(0o640)
         peer.must("state", "export", "-f", self.home / "pins")
         self.assertEqual((self.home / "pins").stat().st_mode & 0o777, 0o640)
         pins = {pin["cid"]: pin for pin in map(json.loads, (self.home / "pins").read_text().splitlines())}

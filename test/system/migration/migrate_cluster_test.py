@@ -80,7 +80,6 @@ class ThereAndBack(servers.Story):
 
         expected = held()
         export = p.cli("store", "export", "--data", str(p.dir))
-        self.assertNotIn("WARNING", export.stderr)
         p.stop()
         for peer in peers:
             peer.service("state", "cleanup", "--force")

@@ -153,6 +153,23 @@ class Placement(Base):
             self.assertEqual("did not create" in self.p.cli("pin", "rm", cid_of(0)).stderr, name == "asking")
         until(lambda: self.holders(cid_of(0)) == 0, "the pin that was taken over is gone")
 
+    def test_an_export_is_private_and_fails_if_ipfs_cluster_would_unpin(self):
+        self.start(1)
+        self.p.pin(cid_of("native"))
+        self.await_pinned(1)
+        export, file = ("store", "export", "--data", str(self.p.dir)), self.here / "pins.json"
+        for state in ("running", "stopped"):
+            with self.subTest(state):
+                self.p.cli(*export, str(file), "--peer-map", self.map)
+                mode = file.stat().st_mode & 0o777
+                file.unlink()
+                self.assertEqual(mode, 0o600)
+                self.assertIn("ipfs-cluster would unpin it", self.p.cli(*export, str(file), code=1).stderr)
+                self.assertFalse(file.exists())
+                self.assertEqual(self.p.cli(*export, code=1).stdout, "")
+                self.assertIn(cid_of("native"), self.p.cli(*export, "--force").stdout)
+            self.p.kill()
+
     def test_missing_nodes_stop_the_migration(self):
         self.start(2)
         export = self.file("export", lines(self.fill(3)))
@@ -354,7 +371,6 @@ class Content(Base):
 
     def exported(self):
         export = self.p.cli("store", "export", "--data", str(self.p.dir), "--all-owners", "--peer-map", self.map)
-        self.assertNotIn("WARNING", export.stderr)
         return {pin["cid"]: pin for pin in map(json.loads, export.stdout.splitlines())}
 
     def test_export_does_not_wait_for_pins_that_no_node_has(self):
@@ -394,13 +410,11 @@ class Content(Base):
         self.p.pin(cid_of("native"), replicas=2)
         self.await_pinned(1)
         export = ("store", "export", "--data", str(self.p.dir))
-        self.assertIn("ipfs-cluster UNPINS", self.p.cli(*export).stderr)
-        self.assertNotIn("WARNING", self.p.cli(*export, "--peer-map", self.map).stderr)
+        self.p.cli(*export, "--peer-map", self.map)
         self.migrate("-", "--peer-map", self.map, stdin=lines(self.fill(3)))
         self.p.cli("pin", "update", cid_of(0), "--replicas", "3")
         self.await_pinned(4)
         online = self.p.cli(*export)
-        self.assertNotIn("WARNING", online.stderr)
         pins, held = {pin["cid"]: pin for pin in map(json.loads, online.stdout.splitlines())}, self.held()
         self.assertEqual(
             {cid: set(pin["allocations"]) for cid, pin in pins.items()},

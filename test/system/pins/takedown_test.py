@@ -229,15 +229,15 @@ class Migration(WithKept):
         self.assertIn("Removed 1 pin", p.cli("pin", "rm", "--cid", cid, "--all-owners", "--yes").stderr)
         until(lambda: not any(self.copies(cid)), "a take-down reaches it")
 
-    def test_an_export_warns_that_it_lacks_kept_content(self):
+    def test_an_export_fails_if_it_lacks_kept_content(self):
         p = self.start()
         self.stuck("site")
-        warning = "WARNING: The export lacks the kept content of 1 replaced pin."
+        reason = "The export lacks the kept content of 1 replaced pin."
         export = ("store", "export", "--data", str(p.dir))
-        self.assertIn(warning, p.cli(*export, "--all-owners").stderr)
-        self.assertNotIn(warning, p.cli(*export, "--owner", "other").stderr)
+        self.assertIn(reason, p.cli(*export, "--all-owners", code=1).stderr)
+        p.cli(*export, "--owner", "other")
         p.stop()
-        self.assertIn(warning, p.cli(*export, "--all-owners", **OFFLINE).stderr)
+        self.assertIn(reason, p.cli(*export, "--all-owners", code=1, **OFFLINE).stderr)
 
     def test_a_move_to_one_owner_makes_a_pin_of_kept_content(self):
         self.start()

@@ -47,7 +47,7 @@ class Backups(servers.Story):
             ["backup", backup],
             ["check"],
             ["check", "--repair"],
-            ["export", "--all-owners", str(self.home / "pins.json")],
+            ["export", "--all-owners", "--force", str(self.home / "pins.json")],
         ):
             p.cli("store", *map(str, args), "--data", str(p.dir), **OFFLINE)
         p.cli("store", "restore", str(backup), "--data", str(other), **OFFLINE)
@@ -194,7 +194,7 @@ class Backups(servers.Story):
         self.assertEqual({path: path.read_bytes() for path in p.dir.glob("store*/*")}, before)
 
         old = json.loads(pipe(p, *restore, "--replace", "--json", stdin=archive, **OFFLINE).stdout)["old_store"]
-        exported = p.cli("store", "export", "--all-owners", "--rocksdb-path", old, **OFFLINE).stdout
+        exported = p.cli("store", "export", "--all-owners", "--force", "--rocksdb-path", old, **OFFLINE).stdout
         self.assertIn(cid_of("later"), exported)
         pipe(p, *restore, "--replace", stdin=archive, **OFFLINE)
         self.assertEqual(len(list(p.dir.glob("store.old-*"))), 2)
@@ -289,7 +289,7 @@ class Backups(servers.Story):
         p = self.server()
         p.stop()
         shutil.copytree(p.dir, self.home / ".pinfold")
-        for args in (["check"], ["export", "--all-owners", str(self.home / "pins.json")]):
+        for args in (["check"], ["export", "--all-owners", "--force", str(self.home / "pins.json")]):
             self.assertIn(str(self.home / ".pinfold/store"), p.cli("store", *args).stderr)
         self.assertIn("--data", p.cli("store", "mark-restored", code=2).stderr)
 
