@@ -2,7 +2,7 @@
  * client.h -- the commands' side of /v1 (src/role/api/openapi.json), blocking.
  *
  * Where the server is: --server, PINFOLD_SERVER, else what DIR/server.json says of one that runs
- * (server_file.h), else where the configuration of this machine listens.  If DIR never had a
+ * (server_file.h), else, for the default DIR only, where the configuration listens.  If DIR never had a
  * server and no key is given, it is that of the last login.  The key: --key,
  * --key-file, PINFOLD_KEY, a saved login, else admin.key in the data directory,
  * which is sent to no server but the

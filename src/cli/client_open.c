@@ -1,3 +1,4 @@
+#include <errno.h>
 #include <limits.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -142,6 +143,30 @@ static void at_own_server(struct client *client, const struct config *config)
 	client->own_cert = file.cert_file;
 	client->local = true;
 	client->without = client->own ? NULL : config->data;
+}
+
+static bool is_set(const struct config_result *result, const char *option)
+{
+	for (size_t i = 0; i < n_option_rows; i++)
+		if (strcmp(option_rows[i].name, option) == 0)
+			return result->origins[i].source != FROM_DEFAULT;
+	return false;
+}
+
+/* Another installation may listen at the address that the directory's server would have. */
+static enum exit_code refuse_idle_directory(const char *data)
+{
+	if (access(data, X_OK) != 0 && errno == EACCES)
+		(void)fprintf(stderr,
+			      "pinfold: cannot read the data directory %s: %s\nUse sudo, or name "
+			      "the server with --server or PINFOLD_SERVER.\n",
+			      data, strerror(EACCES));
+	else
+		(void)fprintf(stderr,
+			      "pinfold: no server runs in the data directory %s\nStart one with "
+			      "`pinfold up`, or choose another with --server or PINFOLD_SERVER.\n",
+			      data);
+	return EXIT_UNREACHABLE;
 }
 
 /* A stopped server counts, so that a command for it never reaches another one. */
@@ -327,6 +352,8 @@ enum exit_code client_open_without_login(struct invocation *in, struct client *o
 	code = check_header_values(out);
 	if (code)
 		return code;
+	if (out->without && is_set(&result, "data"))
+		return refuse_idle_directory(out->without);
 	out->curl = curl_easy_init();
 	out->data = result.config.data;
 	return out->curl ? EXIT_DONE : EXIT_FAILED;

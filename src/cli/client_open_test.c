@@ -13,7 +13,7 @@
 
 #define SAVED "https://saved.example.org"
 
-/* No call is made. */
+/* No call is made.  NULL: the command finds no server. */
 static const char *server_with(const char *dir, const char *variable, struct arena *mem)
 {
 	const char *const env[] = { arena_printf(mem, "PINFOLD_DATA=%s", dir), variable, NULL };
@@ -23,8 +23,7 @@ static const char *server_with(const char *dir, const char *variable, struct are
 				 .env = env };
 	CLEANUP(client_close) struct client client = { 0 };
 
-	assert_int_equal(client_open_without_login(&in, &client), EXIT_DONE);
-	return client.base;
+	return client_open_without_login(&in, &client) == EXIT_DONE ? client.base : NULL;
 }
 
 static void a_key_of_its_own_never_goes_to_the_saved_server(void **state UNUSED)
@@ -37,7 +36,7 @@ static void a_key_of_its_own_never_goes_to_the_saved_server(void **state UNUSED)
 	assert_non_null(mkdtemp(dir));
 	assert_true(saved_login_write(dir, (struct saved_server){ .url = SAVED }, "token", &err));
 	assert_string_equal(server_with(dir, NULL, mem), SAVED);
-	assert_string_equal(server_with(dir, "PINFOLD_KEY=other", mem), "http://127.0.0.1:9480");
+	assert_null(server_with(dir, "PINFOLD_KEY=other", mem));
 	assert_string_equal(server_with(dir, "PINFOLD_SERVER=https://named.example.org", mem),
 			    "https://named.example.org");
 	assert_int_equal(unlink(arena_printf(mem, "%s/login.json", dir)), 0);

@@ -210,6 +210,13 @@ class Lists(servers.Story):
                     "QmVTF1yEejXd9iMgoRTFDxBv7HAz9kuZcQNBzHrceuK9HR"):
             self.assertEqual(self.status_of_pin(cid), 403)
 
+    def test_a_data_directory_without_a_server_does_not_lead_to_another_installation(self):
+        idle, env = self.dir / "idle", {"PINFOLD_SERVER": None, "PINFOLD_LISTEN": f"127.0.0.1:{self.p.port}"}
+        for args, more in ((["--data", idle], {}), ([], {"PINFOLD_DATA": str(idle)})):
+            said = run(self.p, "pin", "add", A, "--owner", "stray", *args, code=3, **env, **more)
+            self.assertIn(f"no server runs in the data directory {idle}", said)
+        self.assertEqual(self.pins("stray"), [])
+
     def test_key_files(self):
         file = self.dir / "key"
         for data in (f"{self.p.key} \n".encode(), f"\ufeff{self.p.key}\r\n".encode()):

@@ -380,10 +380,9 @@ class Orders(Case):
         self.assertEqual(file.stat().st_mode & 0o777, 0o600)
         self.pinfold.kill()
         self.assertTrue(file.exists())
-        listen = f"127.0.0.1:{free_port()}"
         with socket.create_server(("127.0.0.1", self.pinfold.port)) as other:  # who has the port now gets no key
-            told = self.run_it("status", "--data", self.pinfold.dir, code=3, PINFOLD_LISTEN=listen).stderr
-            self.assertIn(f"no server at http://{listen}", told)
+            told = self.run_it("status", "--data", self.pinfold.dir, code=3, PINFOLD_LISTEN=self.pinfold.url[7:]).stderr
+            self.assertIn(f"no server runs in the data directory {self.pinfold.dir}", told)
             other.setblocking(False)
             with self.assertRaises(BlockingIOError):
                 other.accept()
