@@ -1,7 +1,9 @@
 """Checks of the packaging files that need no package build."""
 
+import os
 import re
 import subprocess
+import tempfile
 import unittest
 from pathlib import Path
 
@@ -39,6 +41,22 @@ class Metadata(unittest.TestCase):
             self.assertIn(unit, recipe)
         directory = field("deploy/systemd/pinfold-backup.service", r"^ReadWritePaths=(\S+)")
         self.assertIn(field("debian/pinfold.postinst", rf"install -d [^\n]* {directory}$"), recipe)
+
+    def test_only_root_and_the_service_can_read_the_configuration_after_an_upgrade(self):
+        with tempfile.TemporaryDirectory() as name:
+            root = Path(name)
+            for directory in ("bin", "etc/pinfold", "var/lib/pinfold", "var/backups/pinfold"):
+                (root / directory).mkdir(parents=True)
+            (root / "etc/pinfold").chmod(0o755)
+            for command, body in {"getent": "true", "dpkg-statoverride": "false", "chgrp": 'echo "$@"'}.items():
+                (root / "bin" / command).write_text(f"#!/bin/sh\n{body}\n")
+                (root / "bin" / command).chmod(0o755)
+            script = re.sub(r" (/(?:etc|var|run)/)", rf" {root}\1", (ROOT / "debian/pinfold.postinst").read_text())
+            said = subprocess.check_output(["sh", "-c", script, "postinst", "configure", "0.6.0"], text=True,
+                                           env={"PATH": f"{root}/bin:{os.defpath}"})
+            self.assertEqual((root / "etc/pinfold").stat().st_mode & 0o777, 0o750)
+            self.assertEqual(said, f"pinfold {root}/etc/pinfold\n")
+        self.assertIn("install -d -g pinfold -m 750 /etc/pinfold\n", (ROOT / "docs/operating/install.md").read_text())
 
     def test_setup_and_recovery_enable_the_units_and_make_a_backup(self):
         for heading in ("Set it up", "When the server fails"):

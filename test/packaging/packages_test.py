@@ -148,6 +148,7 @@ class Packages(InDebianRoot):
                      "pinfold/proto/pinfold/v1/pins.proto"):
             self.assertTrue((root / f"/usr/share/{path}").is_file(), path)
         self.check_manual(root / "/usr/share/doc/pinfold")
+        self.assertEqual(root.run("stat -c '%U:%G %a' /etc/pinfold").strip(), "root:pinfold 750")
         with self.serving(root, *AS_PINFOLD, "pinfold", "up", *config.split()):
             cid = self.check_pinning(root, config)
         root.run("apt-get purge -y pinfold && ! test -e /usr/bin/pinfold")
