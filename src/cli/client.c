@@ -123,6 +123,7 @@ struct curl_slist *client_prepare(struct client *client, const char *method, con
 	transport_setup(curl, &(struct transport_options){
 				      .url = arena_printf(mem, "%s%s", client->base, path),
 				      .direct = client->local,
+				      .has_secret = !client->local,
 				      .ca_file = client->ca_file,
 				      .connect_us = CONNECT_TIMEOUT_S * US_PER_S,
 				      .timeout_us = client->timeout_us,

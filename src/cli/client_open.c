@@ -14,6 +14,7 @@
 #include "cli/saved_login.h"
 #include "cli/table.h"
 #include "config/config_kubo.h"
+#include "http_client/transport.h"
 #include "model/pin.h"
 #include "server/runtime/server_file.h"
 
@@ -344,6 +345,8 @@ enum exit_code client_open_without_login(struct invocation *in, struct client *o
 		return usage_error(in,
 				   "the server URL must be http://HOST:PORT or https://HOST, "
 				   "without credentials; pass the key with --key or PINFOLD_KEY");
+	if (!out->local && !transport_check_secret_url(out->base, &err))
+		return usage_error(in, "refusing to call %s: %s", out->base, err.text);
 	out->owner = asked(in, "owner", "PINFOLD_OWNER");
 	find_trust(out);
 	if (!out->ca_file && server && saved.url && !strcmp(saved.url, out->base))

@@ -1,8 +1,8 @@
 # What puts a server under load: of `pinfold bench`, and of bench/load.
 load = declare_dependency(
   link_with: static_library('load', 'load/load.c', 'load/histogram.c', 'load/pin_cid.c',
-    include_directories: inc, dependencies: base),
-  include_directories: inc, dependencies: base)
+    include_directories: inc, dependencies: [base, model]),
+  include_directories: inc, dependencies: [base, model])
 
 commit_c = vcs_tag(command: [find_program('../../tools/commit')], input: 'commit.c.in', output: 'commit.c')
 

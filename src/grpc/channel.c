@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "grpc/connect.h"
 #include "grpc/wire.h"
+#include "model/origin_filter.h"
 
 #define WINDOW (4 * 1024 * 1024)
 
@@ -198,16 +199,36 @@ static void start_session(struct channel *ch)
 
 /* ---- connecting ---- */
 
+/* Copies the entries that are not public, and returns the first or NULL. */
+static const struct addrinfo *without_public(const struct addrinfo *a, struct arena *mem)
+{
+	struct addrinfo *first = NULL, **next = &first;
+
+	for (; a; a = a->ai_next) {
+		if (socket_is_public(a->ai_addr))
+			continue;
+		*next = arena_new_of(mem, struct addrinfo);
+		**next = *a;
+		next = &(*next)->ai_next;
+	}
+	*next = NULL;
+	return first;
+}
+
 static bool connect_any(struct channel *ch, const struct channel_target *target, int64_t until_us,
 			struct err *err)
 {
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
 	int e = getaddrinfo(target->host, target->port, &hints, &found);
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct addrinfo *usable;
 	bool ok;
 
 	if (e != 0)
 		return err_set(err, ERR_UNAVAILABLE, "%s", gai_strerror(e));
-	ok = connect_first(found, ch->cancel_fd, until_us, &ch->fd, err);
+	usable = target->has_secret && !target->tls ? without_public(found, mem) : found;
+	ok = usable ? connect_first(usable, ch->cancel_fd, until_us, &ch->fd, err)
+		    : err_set(err, ERR_UNAVAILABLE, PLAIN_HTTP_REFUSAL);
 	freeaddrinfo(found);
 	return ok;
 }

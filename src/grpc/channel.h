@@ -11,6 +11,7 @@
 struct channel_target {
 	const char *host, *port; /* an IPv6 address has no brackets */
 	struct tls_context *tls; /* NULL: plain */
+	bool has_secret;         /* without TLS, connect to no public address */
 	int cancel_fd;           /* becomes readable to abort all waits */
 };
 

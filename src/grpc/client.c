@@ -70,6 +70,7 @@ bool grpc_client_new(const struct grpc_client_options *options, struct grpc_clie
 	c->url = arena_printf(c->mem, "%s", options->url);
 	if (options->token)
 		c->authorization = arena_printf(c->mem, "Bearer %s", options->token);
+	c->target.has_secret = options->token != NULL;
 	pthread_mutex_init(&c->lock, NULL);
 	c->target.cancel_fd = eventfd(0, EFD_CLOEXEC);
 	if (c->target.cancel_fd < 0)

@@ -9,10 +9,10 @@
 #include "base/cleanup.h"
 #include "grpc/wire.h"
 
-struct grpc_client_options {              /* copied */
-	const char *url;                  /* "http://host:port" or "https://host[:port]" */
-	const char *token;                /* sent as a bearer token; NULL: none */
-	const char *ca_file;              /* NULL: the system's certificates */
+struct grpc_client_options { /* copied */
+	const char *url;     /* "http://host:port" or "https://host[:port]" */
+	const char *token;   /* a bearer token, never sent to a public http URL; NULL: none */
+	const char *ca_file; /* NULL: the system's certificates */
 	const char *cert_file, *key_file; /* a client certificate; NULL: none */
 };
 

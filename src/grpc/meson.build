@@ -1,4 +1,4 @@
-grpc_needs = [base, json, net, proto, dependency('libcurl')]
+grpc_needs = [base, model, json, net, proto, dependency('libcurl')]
 grpc = declare_dependency(
   link_with: static_library('grpc',
     'channel.c', 'client.c', 'connect.c', 'health.c', 'message_json.c', 'reflection.c', 'server.c', 'wire.c',

@@ -103,11 +103,7 @@ static curl_socket_t open_filtered(void *ctx, curlsocktype purpose UNUSED, struc
 	const in_port_t port = to->family == AF_INET
 				       ? ((const struct sockaddr_in *)address)->sin_port
 				       : ((const struct sockaddr_in6 *)address)->sin6_port;
-	const struct ip ip =
-		to->family == AF_INET
-			? ip_from_v4(
-				  (const uint8_t *)&((const struct sockaddr_in *)address)->sin_addr)
-			: ip_from_v6(((const struct sockaddr_in6 *)address)->sin6_addr.s6_addr);
+	const struct ip ip = ip_from_socket(&to->addr);
 
 	if (!x->fetcher->filter(x->fetcher->filter_ctx, &ip, ntohs(port), &x->refused))
 		return CURL_SOCKET_BAD;
@@ -234,6 +230,7 @@ static void configure(const struct fetcher *fetcher, const struct fetch_request 
 	transport_setup(curl, &(struct transport_options){
 				      .url = request->url,
 				      .direct = fetcher->filter != NULL,
+				      .has_secret = request->has_secret,
 				      .ca_file = fetcher->ca_file,
 				      .connect_us = CONNECT_US,
 				      .timeout_us = timeout_of(request),

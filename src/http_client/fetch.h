@@ -65,6 +65,7 @@ struct fetch_request {
 	size_t max_reply;           /* bytes; 0: 256 KiB */
 	bool ignore_body; /* only the status matters: the body may be of any size, or cut */
 	bool repeatable;  /* up to 3 attempts within the timeout, by the rule of retry.h */
+	bool has_secret;  /* see struct transport_options */
 	const struct fetch_transfer *transfer; /* NULL: a short call */
 };
 

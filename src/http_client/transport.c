@@ -1,6 +1,7 @@
 #include "http_client/transport.h"
 
 #include <errno.h>
+#include <netdb.h>
 #include <openssl/x509_vfy.h>
 #include <stdlib.h>
 #include <time.h>
@@ -10,24 +11,67 @@
 #include "base/clock.h"
 #include "base/loopback.h"
 #include "base/rand.h"
+#include "model/origin_filter.h"
 
 static long milliseconds(int64_t us)
 {
 	return (long)(us / US_PER_MS + (us % US_PER_MS > 0));
 }
 
-/* libcurl's own parser decides which host it would connect to. */
-static bool leads_to_loopback(const char *url)
+/* libcurl's own parser decides which host it would connect to.  The caller passes the result to
+ * curl_free(). */
+static char *host_of(const char *url)
 {
 	CURLU *parts = curl_url();
 	char *host = NULL;
-	const bool loopback = parts && curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK &&
-			      curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK &&
-			      host_is_loopback(slice_str(host));
+
+	if (parts && curl_url_set(parts, CURLUPART_URL, url, 0) == CURLUE_OK)
+		curl_url_get(parts, CURLUPART_HOST, &host, 0);
+	curl_url_cleanup(parts);
+	return host;
+}
+
+static bool leads_to_loopback(const char *url)
+{
+	char *host = host_of(url);
+	const bool loopback = host && host_is_loopback(slice_str(host));
 
 	curl_free(host);
-	curl_url_cleanup(parts);
 	return loopback;
+}
+
+static bool is_plain(const char *url)
+{
+	return strncasecmp(url, "http:", strlen("http:")) == 0;
+}
+
+bool transport_check_secret_url(const char *url, struct err *err)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+	char *host = is_plain(url) ? host_of(url) : NULL;
+	struct addrinfo *found;
+	bool is_public = false;
+
+	if (!host)
+		return true;
+	host[strcspn(host, "]")] = '\0';
+	if (getaddrinfo(host + (*host == '['), NULL, &hints, &found) == 0) {
+		is_public = true;
+		for (const struct addrinfo *a = found; a; a = a->ai_next)
+			is_public &= socket_is_public(a->ai_addr);
+		freeaddrinfo(found);
+	}
+	curl_free(host);
+	return !is_public || err_set(err, ERR_DENIED, PLAIN_HTTP_REFUSAL);
+}
+
+/* libcurl goes on with the name's next address. */
+static curl_socket_t open_unless_public(void *ctx UNUSED, curlsocktype purpose UNUSED,
+					struct curl_sockaddr *to)
+{
+	if (socket_is_public(&to->addr))
+		return CURL_SOCKET_BAD;
+	return socket(to->family, to->socktype | SOCK_CLOEXEC, to->protocol);
 }
 
 static void trust_system(CURL *curl)
@@ -53,6 +97,8 @@ void transport_setup(CURL *curl, const struct transport_options *options)
 	curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, milliseconds(options->timeout_us));
 	if (options->direct || !options->url || leads_to_loopback(options->url))
 		curl_easy_setopt(curl, CURLOPT_PROXY, "");
+	if (options->has_secret && is_plain(options->url))
+		curl_easy_setopt(curl, CURLOPT_OPENSOCKETFUNCTION, open_unless_public);
 	trust_system(curl);
 	if (options->ca_file && *options->ca_file)
 		curl_easy_setopt(curl, CURLOPT_CAINFO, options->ca_file);

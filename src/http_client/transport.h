@@ -6,11 +6,13 @@
  */
 #pragma once
 
+#include "base/err.h"
 #include "http_client/retry.h"
 
 struct transport_options {
 	const char *url;     /* NULL: the caller sets it later, and no proxy is used */
 	bool direct;         /* ignore the proxy variables of the environment for any host */
+	bool has_secret;     /* with an http URL, connect to no public address */
 	const char *ca_file; /* replaces the system's authorities unless it is NULL or empty */
 	int64_t connect_us;  /* 0: libcurl's default of 300 s */
 	int64_t timeout_us;  /* for a whole transfer; 0: no limit */
@@ -18,6 +20,10 @@ struct transport_options {
 
 /* Applies the shared settings to a handle that is new or has been reset. */
 void transport_setup(CURL *curl, const struct transport_options *options);
+
+/* Fails if `url` is plain HTTP to a host that has only public addresses.  It resolves the name, so that
+ * it also covers a call through a proxy, of which `has_secret` sees only the first hop. */
+bool transport_check_secret_url(const char *url, struct err *err) MUST_CHECK;
 
 struct transport_retries {
 	const struct http_retry_policy *policy;

@@ -1,6 +1,7 @@
 #include "model/origin_filter.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 
 #include "model/excerpt.h"
 
@@ -72,6 +73,23 @@ struct ip ip_from_v4(const uint8_t bytes[4])
 	memcpy(ip.bytes, v4_prefix, sizeof(v4_prefix));
 	memcpy(ip.bytes + sizeof(v4_prefix), bytes, 4);
 	return ip;
+}
+
+struct ip ip_from_socket(const struct sockaddr *address)
+{
+	const struct sockaddr_in *v4 = (const void *)address;
+	const struct sockaddr_in6 *v6 = (const void *)address;
+
+	assert(address->sa_family == AF_INET || address->sa_family == AF_INET6);
+	return address->sa_family == AF_INET ? ip_from_v4((const uint8_t *)&v4->sin_addr)
+					     : ip_from_v6(v6->sin6_addr.s6_addr);
+}
+
+bool socket_is_public(const struct sockaddr *address)
+{
+	const struct ip ip = ip_from_socket(address);
+
+	return origin_filter_ip(&ip, NULL, 0, &(struct err){ 0 });
 }
 
 bool ip_parse(struct slice text, struct ip *out, struct err *err)

@@ -35,6 +35,18 @@ struct ip_text ip_text(const struct ip *ip);
 struct ip ip_from_v4(const uint8_t bytes[4]);
 struct ip ip_from_v6(const uint8_t bytes[16]);
 
+struct sockaddr;
+/* From an address of the family AF_INET or AF_INET6. */
+struct ip ip_from_socket(const struct sockaddr *address);
+
+/* Whether such an address is globally reachable, so that strangers can read what is sent to it. */
+bool socket_is_public(const struct sockaddr *address);
+
+/* Why a credential was not sent, and the remedy. */
+#define PLAIN_HTTP_REFUSAL                                                                      \
+	"it is a public address, and plain HTTP would expose the key; use https://, a private " \
+	"network or an SSH tunnel"
+
 /* "10.0.0.0/8", "fd00::/8", or an address alone.  Bits behind the prefix must
  * be zero: who wrote 10.1.2.3/8 meant something else.  ERR_INVALID. */
 bool ip_net_parse(struct slice text, struct ip_net *out, struct err *err);

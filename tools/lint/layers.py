@@ -28,7 +28,7 @@ BELOW = {  # folder: what it may include besides itself
     "model": "base",
     "json": "base",
     "net": "base",
-    "grpc": "base json net",
+    "grpc": f"{VALUES} json net",
     "http_client": VALUES,
     "tracing": "base net http_client",
     "slo": "base",

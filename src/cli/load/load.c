@@ -17,6 +17,7 @@
 #include "base/cleanup.h"
 #include "base/clock.h"
 #include "cli/load/pin_cid.h"
+#include "model/origin_filter.h"
 
 #define READ_BYTES  (256 * 1024)
 #define LINES_CHUNK 500 /* of a bulk stream, sent at once */
@@ -543,11 +544,20 @@ bool load_resolve(const char *host, const char *port, struct load_options *out, 
 {
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *found;
 	int e = getaddrinfo(host, port, &hints, &found);
+	const struct addrinfo *usable;
+	bool ok;
 
 	if (e != 0)
 		return err_set(err, ERR_UNAVAILABLE, "%s port %s: %s", host, port, gai_strerror(e));
-	memcpy(&out->to, found->ai_addr, found->ai_addrlen);
-	out->to_len = found->ai_addrlen;
+	for (usable = found; usable && socket_is_public(usable->ai_addr);)
+		usable = usable->ai_next;
+	if (usable) {
+		memcpy(&out->to, usable->ai_addr, usable->ai_addrlen);
+		out->to_len = usable->ai_addrlen;
+	} else {
+		err_set(err, ERR_DENIED, "%s: " PLAIN_HTTP_REFUSAL, host);
+	}
+	ok = usable != NULL;
 	freeaddrinfo(found);
-	return true;
+	return ok;
 }

@@ -9,7 +9,7 @@
 #include "cli/migrate/temp_file.h"
 #include "cli/table.h"
 #include "http_client/fetch.h"
-#include "http_client/retry.h"
+#include "http_client/transport.h"
 #include "kubo/address.h"
 #include "model/excerpt.h"
 
@@ -39,6 +39,9 @@ bool remote_init(const char *url, const char *token_file, struct arena *mem, str
 	at = memrchr(host, '@', strcspn(host, "/"));
 	out->shown =
 		arena_printf(mem, "%.*s%s", (int)(host - out->url), out->url, at ? at + 1 : host);
+	out->has_secret = token_file || at;
+	if (out->has_secret && !transport_check_secret_url(out->url, err))
+		return err_wrap(err, "Refusing to call %s", out->shown);
 	return !token_file || text_read_value(token_file, mem, &out->token, err) ||
 	       err_wrap(err, "--token-file %s", token_file);
 }
@@ -146,6 +149,7 @@ static bool get(const struct remote *remote, const char *path, struct transfer *
 	struct fetch_request request = { .url = arena_printf(mem, "%s%s", remote->url, path),
 					 .name = arena_printf(mem, "Cannot read from %s",
 							      remote->shown),
+					 .has_secret = remote->has_secret,
 					 .transfer = &transfer };
 	struct fetch_reply reply;
 

@@ -10,6 +10,7 @@ struct remote {
 	const char *url;   /* without a trailing slash; may contain USER:PASSWORD@ */
 	const char *shown; /* the URL without credentials */
 	const char *token; /* sent as a Bearer token; may be NULL */
+	bool has_secret;   /* the token, or a password in the URL */
 };
 
 /* Checks the URL or multiaddr and reads the token from `token_file`, which may be NULL. */

@@ -3,6 +3,7 @@
 #include "cli/migrate/sources.h"
 #include "cli/migrate/temp_file.h"
 #include "config/config_kubo.h"
+#include "http_client/transport.h"
 #include "kubo/address.h"
 #include "kubo/exchange.h"
 #include "kubo/kubo_curl.h"
@@ -164,6 +165,9 @@ enum exit_code source_kubo(struct migration *m, const char *from)
 
 	if (token_file && !text_read_value(token_file, mem, &node.secret, &err))
 		return usage_error(m->in, "--token-file %s: %s", token_file, err.text);
+	if (token_file && !transport_check_secret_url(node.url, &err))
+		return usage_error(m->in, "Refusing to call %s: %s", config_kubo_shown(from, mem),
+				   err.text);
 	clock_init_system(&s.clock);
 	ok = temp_file_open(&pins, &err) && kubo_curl_new(&s.clock, &s.kubo, &err) &&
 	     kubo_add_node(s.kubo, &node, &number, &err) && identify(&s, m->take, mem, &err) &&

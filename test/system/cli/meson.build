@@ -9,6 +9,7 @@ system_tests += {
   'inputs': {'run': [files('inputs_test.py')], 'timeout': 1200},
   'newcomer': {'run': [files('newcomer_test.py')], 'suites': ['more'], 'timeout': 300, 'priority': 15},
   'options': {'run': [files('options_test.py')], 'suites': ['more'], 'timeout': 300, 'priority': 15},
+  'plain_http': {'run': [files('plain_http_test.py')], 'timeout': 300},
   'cli_protocol': {'run': [files('protocol_test.py')], 'timeout': 300},
   'wrong_ways': {'run': [files('wrong_ways_test.py')], 'suites': ['more'], 'timeout': 300, 'priority': 15},
 }
