@@ -901,6 +901,10 @@ const struct command commands[] = {
 		       { "from-store", "PATH",
 			 "The data directory, store directory or configuration file of another "
 			 "Pinfold." },
+		       { "same-owner", "NAME",
+			 "With --from-store: confirm that this name is the same owner in both "
+			 "stores. Repeatable." },
+		       { "all-same-owners", NULL, "The same for every name that both stores have." },
 		       { "token-file", "FILE", "The Bearer token for the source." },
 		       PEER_MAP,
 		       { "copies", "N",

@@ -133,6 +133,7 @@ cli = declare_dependency(
     'migrate/store_documents.c',
     'migrate/store_history.c',
     'migrate/store_move.c',
+    'migrate/store_owners.c',
     'migrate/temp_file.c',
     'offline.c',
     'offsite_source.c',

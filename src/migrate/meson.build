@@ -9,6 +9,7 @@ migrate = declare_dependency(
     'move_documents.c',
     'move_rows.c',
     'move_rules.c',
+    'namesakes.c',
     'peer_map.c',
     'row_json.c',
     'shards.c',

@@ -263,6 +263,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_MERGE,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
+	[DOCUMENT_MERGED_OWNER] = {
+		.name = "merged_owner",
+		.purpose = "The owner of this name in another store is this owner, so a merge can be repeated.",
+		.scope = "owner",
+		.key = "the id of that store",
+		.fields = doc_no_fields,
+		.owner = DOC_OWNER_SCOPE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_DELETE,
+	},
 	[DOCUMENT_GATEWAY_OPT_OUT] = {
 		.name = "gateway_opt_out",
 		.purpose = "The gateway does not serve this owner's pins.",

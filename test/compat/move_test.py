@@ -163,7 +163,7 @@ class Merge(servers.Story):
         p, keys = self.empty_server(self.home, self.state), self.state["keys"]
         p.pin(cid_of("its own"))
         p.cli("policy", "set", "-", "--owner", "acme", stdin='{"max_replicas": 3}')
-        self.migrate(p, code=1)
+        self.migrate(p, "--all-same-owners", code=1)
         self.assertIn("its pins get new ids", self.said)
         for what in ("policy acme/policy", "price all/default", f"key {keys['acme'].split('_')[2]}", "not merged"):
             self.assertIn(what, self.listed())

@@ -33,3 +33,5 @@ DELAYED_ITEMS = frozenset({"invoices_failing", "pins_unplaced"})
 TRANSIENT_KINDS = ("failing_jobs", "offsite_order", "recount", "reconciliation", "worker_refusal")
 # Only the move writes these kinds, and the probes of the links and of the off-site copy then depend on them.
 KINDS_OF_THE_MOVE = ("link_key", "offsite_folder")
+# Only a merge into a store that is in use writes these kinds.  system/migrate_placement covers them.
+KINDS_OF_A_MERGE = ("merged_owner",)

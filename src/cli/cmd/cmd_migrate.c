@@ -54,6 +54,9 @@ static enum exit_code read_options(struct migration *m, const struct source *sou
 		return usage_error(in, "--take does not apply to --%s.", source->option);
 	if (is_given(in, "mfs") && source->read != source_kubo)
 		return usage_error(in, "--mfs requires --from-kubo.");
+	if ((is_given(in, "same-owner") || is_given(in, "all-same-owners")) &&
+	    source->read != source_store)
+		return usage_error(in, "--same-owner and --all-same-owners require --from-store.");
 	if (is_given(in, "dry-run") && is_given(in, "verify"))
 		return usage_error(in, "--dry-run and --verify cannot be combined.");
 	m->take = take || (source->ownership == TAKES_ALWAYS && !keep);

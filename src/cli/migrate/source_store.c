@@ -528,11 +528,15 @@ static enum exit_code copy_all(struct source *source)
 	if (!store_peers(s->from->store, m->in->mem, &s->peers, &s->n_peers, &err) ||
 	    !peer_map_load(s->from->store, m->in->mem, &m->map, &err))
 		return offline_failed(&err);
-	code = migration_use_map(m);
+	code = pins_only ? EXIT_DONE : store_move_check_names(s);
+	if (!code)
+		code = migration_use_map(m);
 	if (!code)
 		code = require_nodes(s);
 	if (!code && !pins_only)
 		code = store_move_open(s);
+	if (!code && !pins_only)
+		code = store_move_record_names(s);
 	for (size_t i = 0; i < s->n_peers && !code; i++)
 		code = copy_node(m, &s->peers[i], s->move.whole && s->move.stage == STAGE_BEGUN);
 	if (!code && !pins_only)

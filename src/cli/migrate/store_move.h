@@ -86,6 +86,15 @@ enum exit_code store_move_report_corrupt_blocks(struct store_move *s);
 /* Lists the documents that were left behind. */
 void store_move_report_left(struct store_move *s);
 
+/* ---- store_owners.c ---- */
+
+/* Fails if the server has another owner with the name of one of the source's, unless the operator has
+ * confirmed that they are the same.  It changes nothing, and comes before store_move_open(). */
+enum exit_code store_move_check_names(struct store_move *s);
+
+/* Makes the server remember the names of a merge, so that the command can be repeated. */
+enum exit_code store_move_record_names(struct store_move *s);
+
 /* ---- store_history.c ---- */
 
 /* The fingerprint of the source's usage events. */

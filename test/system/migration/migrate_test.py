@@ -181,6 +181,41 @@ class Placement(Base):
         self.assertEqual(self.migrate(export, "--skip-missing-nodes"), {"read": 3, "added": 3})
 
 
+class Namesakes(Base):
+    def source(self, *owners):
+        """A stopped server with a pin of each owner.  Those owners have no key and no settings."""
+        self.make_nodes(1)
+        old = self.serve("old")
+        for owner in owners:
+            old.cli("pin", "add", cid_of(owner), "--owner", owner)
+        old.stop()
+        self.p = self.serve()
+        return "--from-store", str(old.dir)
+
+    def refusal(self, *args):
+        return self.p.cli("migrate", *args, code=1).stderr
+
+    def test_a_merge_needs_a_confirmation_for_each_name_in_use_and_only_once(self):
+        source = self.source("admin", "alice", "bob", "carol")
+        alice = self.p.owner_key("alice")
+        for owner in ("admin", "bob"):
+            self.p.cli("pin", "add", cid_of("here"), "--owner", owner)
+        self.assertIn("3 owners exist in both stores: admin alice bob\n", self.refusal(*source))
+        self.assertIn("in both stores: alice\n", self.refusal(*source, "--dry-run", "--same-owner", "admin,bob"))
+        self.assertEqual((self.listing("--key", alice), self.listing("--owner", "carol")), ([], []))
+        self.assertEqual(self.migrate(*source, "--same-owner", "admin,bob", "--same-owner", "alice")["added"], 4)
+        self.assertEqual([pin["cid"] for pin in self.listing("--key", alice)], [cid_of("alice")])
+        self.assertEqual(self.migrate(*source)["unchanged"], 4)
+
+    def test_a_whole_move_does_not_hand_pins_to_an_existing_key(self):
+        source = self.source("admin", "alice", "ops")
+        for owner, scope in (("alice", "worker"), ("alice", "read"), ("ops", "worker")):
+            self.p.owner_key(owner, scope)
+        self.assertIn("1 owner exists in both stores: alice\n", self.refusal(*source))
+        self.assertIn("The whole store moves", self.p.cli("migrate", *source, "--all-same-owners").stderr)
+        self.assertIn("already moved", self.p.cli("migrate", *source).stderr)
+
+
 class Ownership(Base):
     def test_removal_unpins_after_finish(self):
         self.start(3)

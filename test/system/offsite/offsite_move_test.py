@@ -89,7 +89,8 @@ class Merge(Moves):
         p, [old] = self.serve_target(), self.folders(pin)
         self.add()
         self.sync()
-        self.assertIn(f"stay behind in the folder {old}", p.cli("migrate", "--from-store", source).stderr)
+        told = p.cli("migrate", "--from-store", source, "--same-owner", "admin").stderr
+        self.assertIn(f"stay behind in the folder {old}", told)
         status = json.loads(p.cli("offsite", "status", "--json").stdout)
         self.assertTrue(status["searching"] or status["backlog"] or status["pins_written"] == 2, status)
         self.assertEqual(self.sync()["pins_written"], 2)

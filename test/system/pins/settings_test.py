@@ -336,7 +336,7 @@ class Importers(Base):
         listed, stored = (source.ask("POST", "/v1/pins", {"cid": new_cid(), **FIRST}).json for _ in range(2))
         source.unpin(listed["id"])
         source.stop()
-        self.p.cli("migrate", "--from-store", str(source.dir))
+        self.p.cli("migrate", "--from-store", str(source.dir), "--same-owner", "admin")
         self.expect(stored["cid"], FIRST)
         self.store_import(listed)
         self.expect(listed["cid"], FIRST)
@@ -349,7 +349,7 @@ class Importers(Base):
         theirs = source.pin(cid, tags=["at-source"], priority=9)
         source.stop()
         self.p.pin(new_cid())  # so the stores are merged, and pins get new ids
-        self.p.cli("migrate", "--from-store", str(source.dir))
+        self.p.cli("migrate", "--from-store", str(source.dir), "--same-owner", "admin")
         self.edit(cid, without(FIRST, "priority"))
         source.start().ask("PATCH", f"/v1/pins/{theirs}", {"priority": 0})
         source.stop()

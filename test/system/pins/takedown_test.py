@@ -185,7 +185,7 @@ class Migration(WithKept):
         self.p = servers.Pinfold(f"{source.dir.parent}-target", [node.url for node in self.nodes]).start()
         self.addCleanup(self.p.kill)
         self.p.await_nodes(len(self.nodes))
-        return "migrate", "--from-store", str(source.dir)
+        return "migrate", "--from-store", str(source.dir), "--same-owner", "admin"
 
     def test_a_whole_move_keeps_the_kept_content_for_its_pin(self):
         self.start(3)

@@ -3,10 +3,12 @@
 #include "migrate/export.h"
 #include "migrate/holders.h"
 #include "migrate/move.h"
+#include "migrate/namesakes.h"
 #include "migrate/shards.h"
 #include "migrate/wire.h"
 #include "migrate/writer.h"
 #include "nodes/client.h"
+#include "offsite/archive.h"
 #include "role/api/call.h"
 #include "role/api/v1/v1_recovery.h"
 #include "service/adoption.h"
@@ -14,7 +16,7 @@
 #include "service/pins/gateway_default.h"
 
 struct body {
-	const json_t *pins, *owners, *keys;
+	const json_t *pins, *owners, *keys, *names;
 	struct slice peer_map, owner, source, cursor;
 	bool write, complete, skip_unreachable;
 };
@@ -288,11 +290,47 @@ static bool put_rows(struct call *c, struct json_writer *w, enum table table, co
 	return true;
 }
 
+static bool read_names(struct call *c, const struct body *body, struct slice_list *out,
+		       struct err *why)
+{
+	out->n = json_array_size(body->names);
+	out->at = arena_new_array(c->mem, struct slice, out->n);
+	if (out->n > MIGRATE_BATCH_MAX || (out->n > 0 && body->source.len != STORE_ID_TEXT_LEN))
+		return err_set(
+			why, ERR_INVALID,
+			"names takes at most 1000 owners, and needs a store's id in source.");
+	for (size_t i = 0; i < out->n; i++) {
+		out->at[i] = json_slice(json_array_get(body->names, i));
+		if (!owner_valid(out->at[i]))
+			return err_set(why, ERR_INVALID, "names must hold the names of owners.");
+	}
+	return true;
+}
+
+static bool put_names(struct call *c, struct json_writer *w, const struct body *body,
+		      struct slice_list names, struct err *err)
+{
+	const struct documents *docs = &c->api->options.access->docs;
+	bool *is_namesake = arena_new_array(c->mem, bool, names.n);
+
+	if (body->write && !namesakes_accept(docs, body->source, names, err))
+		return false;
+	if (!namesakes_find(docs, body->source, names, is_namesake, err))
+		return false;
+	json_key(w, "names_in_use");
+	json_begin_array(w);
+	for (size_t i = 0; i < names.n; i++)
+		if (is_namesake[i])
+			json_str(w, names.at[i]);
+	json_end_array(w);
+	return true;
+}
+
 bool v1_migration_accounts(struct call *c, struct err *err)
 {
 	static const struct json_field fields[] = {
-		{ "owners", JSON_LIST, AT(owners) },
-		{ "keys", JSON_LIST, AT(keys) },
+		{ "owners", JSON_LIST, AT(owners) }, { "keys", JSON_LIST, AT(keys) },
+		{ "names", JSON_LIST, AT(names) },   { "source", JSON_STR, AT(source) },
 		{ "write", JSON_FLAG, AT(write) },
 	};
 	struct body body;
@@ -301,12 +339,14 @@ bool v1_migration_accounts(struct call *c, struct err *err)
 	CLEANUP(buf_free) struct buf out = { 0 };
 	struct json_writer w = json_writer(&out);
 	const void **owners, **keys;
+	struct slice_list names;
 	struct err why;
 
 	if (!doc)
 		return true;
 	if (!read_rows(c, body.owners, TABLE_OWNERS, &owners, &why) ||
-	    !read_rows(c, body.keys, TABLE_API_KEYS, &keys, &why))
+	    !read_rows(c, body.keys, TABLE_API_KEYS, &keys, &why) ||
+	    !read_names(c, &body, &names, &why))
 		return reply_error(c, API_INVALID, why.text);
 	c->target = arena_printf(c->mem, "%s %zu owners and %zu keys",
 				 body.write ? "import" : "compare", json_array_size(body.owners),
@@ -314,6 +354,8 @@ bool v1_migration_accounts(struct call *c, struct err *err)
 	json_begin_object(&w);
 	if (!put_rows(c, &w, TABLE_OWNERS, owners, json_array_size(body.owners), body.write, err) ||
 	    !put_rows(c, &w, TABLE_API_KEYS, keys, json_array_size(body.keys), body.write, err))
+		return false;
+	if (names.n > 0 && !put_names(c, &w, &body, names, err))
 		return false;
 	json_end_object(&w);
 	buf_add_slice(&c->res->body, buf_slice(&out));
