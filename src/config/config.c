@@ -562,6 +562,18 @@ static void default_consistency(struct load *l)
 		apply(l, row, "local_quorum", FROM_DEFAULT, "store.scylla.local_dc");
 }
 
+static void default_gateway_domain(struct load *l)
+{
+	const struct option_row *row = find_row("gateway.domain");
+	struct config *c = &l->out->config;
+
+	if (l->out->origins[row - option_rows].source != FROM_DEFAULT ||
+	    !config_gateway_is_at_localhost(c, l->mem))
+		return;
+	apply(l, row, "localhost", FROM_DEFAULT, "gateway.public_url");
+	c->gateway.has_default_domain = true;
+}
+
 /* Earlier releases had one list for origins and webhooks. */
 static void inherit_webhook_networks(struct load *l)
 {
@@ -651,6 +663,7 @@ bool config_load(const struct config_input *in, struct arena *mem, struct config
 	load_env(&l);
 	load_flags(&l);
 	default_consistency(&l);
+	default_gateway_domain(&l);
 	config_kubo_finish(&out->config);
 	inherit_webhook_networks(&l);
 	out->config.upload.lends_slots =

@@ -167,6 +167,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int by_default; /* enum gateway_switch */
 		int tls;        /* enum gateway_tls */
 		bool forwarded_host;
+		bool has_default_domain; /* localhost, which follows from public_url */
 	} gateway;
 	struct {
 		int64_t interval_us;

@@ -38,6 +38,28 @@ static struct endpoint endpoint_of_url(struct slice url, bool is_https, struct a
 	return out;
 }
 
+/* A certificate would not cover the names below localhost, and a path means that there is a proxy. */
+bool config_gateway_is_at_localhost(const struct config *c, struct arena *mem)
+{
+	struct slice url = slice_str(c->gateway.public_url);
+	const char *host;
+
+	url.len -= slice_ends_with(url, "/");
+	if (!*c->gateway.listen || !slice_starts_with(url, "http://") || slice_count(url, '/') > 2)
+		return false;
+	host = endpoint_of_url(url, false, mem).host;
+	return strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0 ||
+	       strcmp(host, "::1") == 0;
+}
+
+const char *config_gateway_link_url(const struct config *c, struct arena *mem)
+{
+	if (!c->gateway.has_default_domain)
+		return c->gateway.public_url;
+	return arena_printf(mem, "http://localhost:%u",
+			    endpoint_of_url(slice_str(c->gateway.public_url), false, mem).port);
+}
+
 /* No proxy can be in between. */
 static bool reaches(struct endpoint url, struct endpoint listener)
 {

@@ -50,10 +50,40 @@ static void a_url_that_cannot_work_is_explained(void **state UNUSED)
 	}
 }
 
+static void only_a_plain_loopback_url_is_at_localhost(void **state UNUSED)
+{
+	static const struct {
+		const char *url, *link; /* NULL: it is not at localhost */
+	} rows[] = {
+		{ .url = "http://127.0.0.1:9488", .link = "http://localhost:9488" },
+		{ .url = "http://[::1]:8000/", .link = "http://localhost:8000" },
+		{ .url = "http://localhost", .link = "http://localhost:80" },
+		{ .url = "" },
+		{ .url = "http://127.0.0.2:9488" },
+		{ .url = "https://127.0.0.1:9488" },
+		{ .url = "http://127.0.0.1:9488/behind/a/proxy" },
+		{ .url = "http://gw.example.net" },
+	};
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		struct config c = { .gateway = { .listen = "0.0.0.0:9488",
+						 .public_url = rows[i].url } };
+
+		c.gateway.has_default_domain = config_gateway_is_at_localhost(&c, mem);
+		assert_int_equal(c.gateway.has_default_domain, rows[i].link != NULL);
+		assert_string_equal(config_gateway_link_url(&c, mem),
+				    rows[i].link ? rows[i].link : rows[i].url);
+		c.gateway.listen = "";
+		assert_false(config_gateway_is_at_localhost(&c, mem));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_url_that_cannot_work_is_explained),
+		cmocka_unit_test(only_a_plain_loopback_url_is_at_localhost),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

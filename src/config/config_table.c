@@ -514,7 +514,8 @@ const struct option_row option_rows[] = {
 		    "Empty: off."),
 	ROW("gateway.domain", TEXT, gateway.domain, "", .check = check_optional_domain,
 	    .help = "Domain below which each CID has its own origin, CID.ipfs.DOMAIN. Empty: only "
-		    "paths are served."),
+		    "paths are served. The default is localhost if gateway.public_url is on "
+		    "loopback."),
 	ROW("gateway.public_url", TEXT, gateway.public_url, "", .check = check_optional_base_url,
 	    .help = "URL of this gateway or of another one, from which the `url` of each pin is "
 		    "made. Empty: pins have none."),

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "bus/local/bus_local.h"
+#include "config/config_gateway.h"
 #include "config/config_nats.h"
 #include "config/scylla_hosts.h"
 #include "nodes/local.h"
@@ -465,7 +466,8 @@ static void make_api(struct server *s)
 		.download_slots = { (unsigned)c->download.max_concurrent,
 				    (unsigned)c->download.max_per_owner, WAITING_PER_OWNER },
 		.gateway = { .domain = c->gateway.domain,
-			     .public_url = c->gateway.public_url,
+			     .public_url = config_gateway_link_url(c, s->mem),
+			     .redirects_only_pages = c->gateway.has_default_domain,
 			     .slots = { (unsigned)c->gateway.max_concurrent,
 					(unsigned)c->gateway.max_per_client, WAITING_PER_OWNER },
 			     .cache_bytes = (size_t)c->gateway.cache,

@@ -100,8 +100,9 @@ struct api_gateway {
 	size_t cache_bytes;              /* 0: no replies are cached */
 	uint32_t requests_per_s;         /* of one client; 0: no limit */
 	bool listens;                    /* this server has gateway.listen */
-	bool serves_stored;  /* any block that a node stores, not only what pins reach */
-	bool forwarded_host; /* X-Forwarded-Host of a trusted proxy replaces Host */
+	bool serves_stored;        /* any block that a node stores, not only what pins reach */
+	bool forwarded_host;       /* X-Forwarded-Host of a trusted proxy replaces Host */
+	bool redirects_only_pages; /* other programs may not resolve names below the domain */
 };
 
 struct api_follows {

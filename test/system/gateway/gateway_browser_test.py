@@ -20,7 +20,22 @@ Promise.all([
   status(withCookie),
   status({ ...withCookie, headers: { 'Pinfold-Console': '1' } }),
   status({ ...withCookie, method: 'POST', mode: 'no-cors', body: JSON.stringify({ cid }) }),
-]).then((all) => { document.querySelector('p').textContent = `${all} [${document.cookie}]`; });
+]).then((all) => {
+  const cookies = origin === 'null' ? '' : document.cookie; // in a sandbox it throws
+  document.querySelector('p').textContent = `${all} [${cookies}]`;
+});
+"""
+STORAGE = """
+const word = await (await fetch('word.json')).json();
+let stored;
+try {
+  stored = localStorage.getItem('secret');
+  localStorage.setItem('secret', word);
+} catch (error) {
+  stored = error.name;
+}
+location.hash = '/route';
+document.querySelector('p').textContent = `${word} ${location.hash.slice(1)} ${stored}`;
 """
 ROUTER = """
 const render = () => { document.querySelector('h1').textContent = location.href; };
@@ -30,8 +45,6 @@ render();
 
 
 class Site(ContentStory, BrowserStory):
-    options = {"gateway_domain": "localhost"}
-
     def sign_in(self):
         self.page.goto(self.p.cli("console").stdout.strip())
         self.see("Pins by status")
@@ -49,12 +62,28 @@ class Site(ContentStory, BrowserStory):
         expect(self.page.get_by_role("link", name="Open on the gateway")).to_have_attribute("href", pin["url"])
         self.check("pin-with-url")
         page = self.page.context.new_page()
-        for url, host in ((pin["url"], "127.0.0.1"), (pin["url"].replace("127.0.0.1", "localhost"), ".ipfs.localhost")):
+        for url, host in ((pin["url"].replace("localhost", "127.0.0.1"), "127.0.0.1"), (pin["url"], ".ipfs.localhost")):
             page.goto(url)
             self.assertTrue(page.evaluate("location.hostname").endswith(host))
             expect(page.get_by_role("heading")).to_have_css("color", "rgb(0, 128, 0)")
             expect(page.locator("p")).to_have_text("401,blocked,blocked,0 []")
         self.assertEqual(self.p.ask("GET", "/v1/pins", cid=wanted).json["pins"], [])
+
+    def test_a_site_renders_and_cannot_read_the_storage_of_another(self):
+        urls = []
+        for word in ("first", "second"):
+            site = self.fresh()
+            site.mkdir()
+            (site / "index.html").write_text('<!doctype html><p></p><script type=module src="main.js"></script>')
+            (site / "word.json").write_text(f'"{word}"')
+            (site / "main.js").write_text(STORAGE)
+            urls.append(self.add(site)["url"])
+        self.origins.add("http://")
+        page = self.page.context.new_page()
+        for host, stored in (("127.0.0.1", "SecurityError"), ("localhost", "null")):
+            for word, url in zip(("first", "second"), urls, strict=True):
+                page.goto(url.replace("localhost", host))
+                expect(page.locator("p")).to_have_text(f"{word} /route {stored}")
 
     def test_the_console_downloads_a_page_and_does_not_run_it(self):
         data = b"<script>document.title = 'ran'</script>"

@@ -13,7 +13,7 @@ class Application(servers.Story):
         kubos = servers.Kubos(cls.dir, 1, gateways=True)
         cls.addClassCleanup(kubos.stop)
         cls.node, cls.gateway_port = kubos.nodes[0], servers.free_port()
-        cls.gateway = f"http://127.0.0.1:{cls.gateway_port}"
+        cls.gateway = f"http://localhost:{cls.gateway_port}"
         cls.p = servers.Pinfold(cls.dir, [cls.node.url], gateway_listen=f"127.0.0.1:{cls.gateway_port}",
                                 gateway_public_url=cls.gateway, webhooks_allow="127.0.0.0/8").start()
         cls.addClassCleanup(cls.p.stop)

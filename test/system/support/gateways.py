@@ -4,7 +4,7 @@ import servers
 
 from content import ContentStory
 
-NOT_COMPARED = {"date", "connection", "transfer-encoding", "content-length"}
+NOT_COMPARED = {"date", "connection", "transfer-encoding", "content-length", "content-security-policy"}
 
 
 class Gateway(ContentStory):

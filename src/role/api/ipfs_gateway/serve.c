@@ -25,9 +25,8 @@ static void pass_reply(struct serving *s)
 		s->res->status = s->status;
 	if (s->varies_by_accept)
 		http_response_header(s->res, "Vary", SLICE_LIT("Accept"));
-	if (s->target.host == HOST_DOMAIN) /* it is too long for an origin of its own */
-		http_response_header(s->res, "Content-Security-Policy",
-				     SLICE_LIT("sandbox allow-scripts"));
+	if (gateway_reply_needs_sandbox(head, &s->target))
+		http_response_header(s->res, "Content-Security-Policy", SLICE_LIT(GATEWAY_SANDBOX));
 	site_correct_links(s);
 	if (!s->forward.end || (s->request.head && head->status != 304)) {
 		relay_stream(&s->relay,
@@ -369,6 +368,9 @@ static void handle(void *api, struct http_request *req, struct http_response *re
 	s->client = client_of(s);
 	s->has_target = gateway_target_parse(host_of(s), req->path, s->api->options.gateway.domain,
 					     req->mem, &s->target);
+	if (s->target.host == HOST_DOMAIN && s->api->options.gateway.redirects_only_pages &&
+	    !gateway_accepts_html(req))
+		s->target.host = HOST_OTHER;
 	if (!s->has_target &&
 	    (slice_eq_str(req->path, "/healthz") || slice_eq_str(req->path, "/readyz")))
 		reply_health(s);

@@ -72,23 +72,12 @@ static bool forward_rewritten(struct serving *s, struct redirect rule)
 	return true;
 }
 
-static bool accepts_html(const struct http_request *req)
-{
-	const struct slice *accept = http_header_get(req, "Accept");
-	struct slice types = accept ? *accept : SLICE_LIT(""), type;
-
-	while (http_list_next(&types, &type))
-		if (http_name_is(slice_cut(&type, ';'), "text/html"))
-			return true;
-	return false;
-}
-
 /* Other content gets what the specification demands. */
 static bool find_rule(struct serving *s, struct slice file, struct redirect *out, struct err *err)
 {
 	if (!s->target.is_published)
 		return redirects_match(file, s->target.dag_path, s->req->mem, out, err);
-	*out = redirects_match_published(file, s->target.dag_path, accepts_html(s->req),
+	*out = redirects_match_published(file, s->target.dag_path, gateway_accepts_html(s->req),
 					 s->req->mem);
 	return true;
 }

@@ -166,6 +166,12 @@ enum gateway_host_kind gateway_host_kind(const char *host, const char *domain,
 									   : GATEWAY_HOST_FOREIGN;
 }
 
+/* A proxy may map the domain to /ipns/DOMAIN/, and pass the host on as well. */
+static bool is_mapped_by_proxy(const struct gateway_target *target)
+{
+	return target->is_name && slice_eq_str(target->root, target->host_name);
+}
+
 bool gateway_target_may_be_site(const struct gateway_target *target, const char *public_url,
 				struct ipns_name *domain)
 {
@@ -176,8 +182,7 @@ bool gateway_target_may_be_site(const struct gateway_target *target, const char 
 		return false;
 	if (url_has_host(public_url, target->host_name))
 		return false;
-	/* A proxy may map the domain to /ipns/DOMAIN/, and pass the host on as well. */
-	if (target->is_name && slice_eq(target->root, name))
+	if (is_mapped_by_proxy(target))
 		return false;
 	return slice_count(name, '.') > 0 && ipns_name_parse(name, domain, &ignored);
 }
@@ -298,6 +303,17 @@ enum gateway_format gateway_format_of(const struct http_request *req)
 	return FORMAT_WEB;
 }
 
+bool gateway_accepts_html(const struct http_request *req)
+{
+	const struct slice *accept = http_header_get(req, "Accept");
+	struct slice types = accept ? *accept : SLICE_LIT(""), type;
+
+	while (http_list_next(&types, &type))
+		if (http_name_is(slice_cut(&type, ';'), "text/html"))
+			return true;
+	return false;
+}
+
 bool gateway_only_if_cached(const struct http_request *req)
 {
 	return http_header_has_token(req, "Cache-Control", "only-if-cached");
@@ -357,6 +373,26 @@ bool gateway_reply_is_generated(const struct gateway_head *head)
 	if (!etag || head->status != 200)
 		return false;
 	return slice_starts_with(*etag, "\"DirIndex-") || slice_starts_with(*etag, "\"DagIndex-");
+}
+
+/* Other types get no sandbox, because browsers refuse to show a PDF in one. */
+bool gateway_reply_needs_sandbox(const struct gateway_head *head,
+				 const struct gateway_target *target)
+{
+	static const char *const endings[] = { "/html", "/xml", "+xml", "/xsl" };
+	const struct slice *header = gateway_head_get(head, "Content-Type");
+	struct slice rest, type;
+
+	if (gateway_target_has_origin(target) || is_mapped_by_proxy(target))
+		return false;
+	if (!header) /* a browser guesses the type, but keeps the headers that it has cached */
+		return head->status != 304;
+	rest = *header;
+	type = slice_cut(&rest, ';');
+	for (size_t i = 0; i < ARRAY_LEN(endings); i++)
+		if (slice_ends_with(type, endings[i]))
+			return true;
+	return slice_starts_with(type, "multipart/");
 }
 
 static struct slice below_name(struct slice value, const char *root, struct slice name,

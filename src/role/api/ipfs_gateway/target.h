@@ -97,6 +97,9 @@ enum gateway_format {
 /* The format that ?format= or else Accept asks for. */
 enum gateway_format gateway_format_of(const struct http_request *req);
 
+/* Whether Accept names HTML, as it does when a browser opens a page. */
+bool gateway_accepts_html(const struct http_request *req);
+
 /* Whether the client wants only what is here already. */
 bool gateway_only_if_cached(const struct http_request *req);
 
@@ -117,6 +120,17 @@ enum reply_form {
 
 /* What a node's reply of status 2xx or 304 holds. */
 enum reply_form gateway_reply_form(const struct gateway_head *head);
+
+/* It allows everything except allow-same-origin, so a page runs but has no origin to share. */
+#define GATEWAY_SANDBOX                                                                      \
+	"sandbox allow-downloads allow-forms allow-modals allow-orientation-lock "           \
+	"allow-pointer-lock allow-popups allow-popups-to-escape-sandbox allow-presentation " \
+	"allow-scripts allow-storage-access-by-user-activation allow-top-navigation "        \
+	"allow-top-navigation-to-custom-protocols"
+
+/* Whether a browser could run the reply's scripts in an origin that other roots share. */
+bool gateway_reply_needs_sandbox(const struct gateway_head *head,
+				 const struct gateway_target *target);
 
 /* What must be verified before a damaged copy answers the request. */
 struct precheck gateway_precheck_of(const struct http_request *req);
