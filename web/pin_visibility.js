@@ -11,8 +11,8 @@ const NETWORK = 'IPFS nodes that have the CID can still fetch it, so encrypt wha
 /** @param {string} [owner] @param {AbortSignal} [signal] @returns {Promise<Gateway>} */
 export const readGateway = (owner, signal) => call('GET', '/v1/gateway', { owner, signal });
 
-/** @param {{meta?: Pin['meta']}} pin */
-export const optsOut = (pin) => pin.meta?.[GATEWAY_KEY] === 'off';
+/** @param {{meta?: Pin['meta'], gateway?: string}} pin */
+export const optsOut = (pin) => (pin.meta?.[GATEWAY_KEY] ?? pin.gateway) === 'off';
 
 /** The ban of another owner is not known here, so its pins count as public.
  * @param {{owner?: string, meta?: Pin['meta']}} pin @param {Gateway} gateway */

@@ -343,6 +343,13 @@ const struct command commands[] = {
 	  "--gateway on. With server, the option gateway.default applies. Existing pins do not change. "
 	  "Setting it needs the role owner-admin.",
 	  cmd_gateway_default, 0, 1, TO_SERVER },
+	{ "gateway publish", "", "Publish the pins that were made while there was no gateway.",
+	  "The gateway does not serve such pins until you publish them. Pins that have opted out do "
+	  "not change. To publish one pin, use `pinfold pin update --gateway on`.",
+	  cmd_gateway_publish, TO_SERVER,
+	  .options = { { "tag", "TAG", "Only pins with this tag." },
+		       ALL_OWNERS_OPTION("Publish the pins of all owners."),
+		       { "yes", NULL, "Do not ask." } } },
 	{ "watch", "", "Print status changes of pins as they happen.",
 	  "It reconnects when the server restarts, and says so if changes may have been missed.",
 	  cmd_watch, 0, 0, TO_SERVER,

@@ -31,6 +31,7 @@ enum exit_code cmd_role_add(struct invocation *in);
 enum exit_code cmd_role_rm(struct invocation *in);
 enum exit_code cmd_role_ls(struct invocation *in);
 enum exit_code cmd_gateway_default(struct invocation *in);
+enum exit_code cmd_gateway_publish(struct invocation *in);
 enum exit_code cmd_policy_show(struct invocation *in);
 enum exit_code cmd_policy_set(struct invocation *in);
 enum exit_code cmd_policy_rm(struct invocation *in);

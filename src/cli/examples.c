@@ -43,6 +43,7 @@ static const struct {
 	{ "pin hand-back", "pinfold pin hand-back --dry-run" },
 	{ "follow add", "pinfold follow add example.org --every 5m --keep 3 --wait" },
 	{ "gateway default", "pinfold gateway default off --owner acme" },
+	{ "gateway publish", "pinfold gateway publish --owner acme --tag website --yes" },
 	{ "publish", "pinfold publish dist --name docs" },
 	{ "publish", "pinfold publish --name docs --rollback" },
 	{ "publish", "pinfold publish --name docs --domain www.example.org" },

@@ -12,18 +12,20 @@
 struct published {
 	struct documents docs;
 	struct traffic_meter *traffic;
+	const struct gateway_gaps *gaps;
 	struct slice public_url;
 	struct cache *owners, *roots, *names;
 	struct memo *domains;
 };
 
 struct published *published_new(struct documents docs, struct traffic_meter *traffic,
-				const char *public_url)
+				const struct gateway_gaps *gaps, const char *public_url)
 {
 	struct published *p = xmalloc(sizeof(*p));
 
 	*p = (struct published){ .docs = docs,
 				 .traffic = traffic,
+				 .gaps = gaps,
 				 .public_url = slice_str(public_url ? public_url : ""),
 				 .owners = cache_new(docs.clock),
 				 .roots = cache_new(docs.clock),
@@ -83,6 +85,17 @@ static bool has_expired(const struct published *p, int64_t expires_at)
 	return expires_at != 0 && expires_at <= clock_wall_us(p->docs.clock);
 }
 
+static bool is_hidden(const struct published *p, int64_t created_at, struct pair_list meta)
+{
+	return pin_meta_opts_out(meta) || gateway_gaps_withhold(p->gaps, created_at, meta);
+}
+
+bool published_withholds(const struct published *p, const struct owner_pin *pin)
+{
+	return !gateway_gaps_last_is_open(p->gaps) &&
+	       gateway_gaps_withhold(p->gaps, pin->created_at, pin->meta);
+}
+
 void published_url(struct published *p, const struct owner_pin *pin, struct buf *out)
 {
 	char text[CID_TEXT_MAX];
@@ -90,7 +103,7 @@ void published_url(struct published *p, const struct owner_pin *pin, struct buf 
 	struct cid cid;
 	bool served;
 
-	if (p->public_url.len == 0 || pin_meta_opts_out(pin->meta) ||
+	if (p->public_url.len == 0 || is_hidden(p, pin->created_at, pin->meta) ||
 	    !published_owner(p, pin->owner, &served, &ignored) || !served ||
 	    !cid_decode(pin->cid, &cid, &ignored))
 		return;
@@ -117,7 +130,7 @@ struct root {
 static bool is_public(const struct published *p, const struct request *r)
 {
 	return r->life == REQUEST_LIVE && !has_expired(p, r->revision->expires_at) &&
-	       !pin_meta_opts_out(r->revision->meta);
+	       !is_hidden(p, r->create->created_at, r->revision->meta);
 }
 
 static bool has_holder(const struct request *r, const struct cid_view *view,
@@ -291,7 +304,7 @@ static bool is_served(void *name_search, const struct owner_pin *pin, bool *serv
 	struct published *p = search->published;
 
 	*served = false;
-	if (pin_meta_opts_out(pin->meta) || has_expired(p, pin->expires_at))
+	if (is_hidden(p, pin->created_at, pin->meta) || has_expired(p, pin->expires_at))
 		return true;
 	if (!published_owner(p, pin->owner, served, err))
 		return false;

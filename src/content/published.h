@@ -1,6 +1,6 @@
 /*
- * published.h -- what the gateway may serve: the pins that have not opted out, of the owners that
- * have not.  An answer is at most PUBLISHED_CACHE_US old.  Thread-safe.
+ * published.h -- what the gateway may serve: the pins that have not opted out and are not withheld
+ * (gateway_gaps.h), of the owners that have not opted out.  An answer is at most PUBLISHED_CACHE_US old.  Thread-safe.
  */
 #pragma once
 
@@ -9,6 +9,7 @@
 #include "model/ipns.h"
 #include "records/follow_record.h"
 #include "service/documents.h"
+#include "service/pins/gateway_gaps.h"
 
 #define PUBLISHED_CACHE_US US_PER_S
 
@@ -16,7 +17,7 @@ struct published;
 
 /* `public_url` is NULL or empty if pins have no URL.  The arguments outlive it. */
 struct published *published_new(struct documents docs, struct traffic_meter *traffic,
-				const char *public_url);
+				const struct gateway_gaps *gaps, const char *public_url);
 void published_free(struct published *p); /* NULL is fine */
 
 /* Whether the gateway serves an owner's pins, which it does by default. */
@@ -24,6 +25,9 @@ bool published_owner(struct published *p, struct slice owner, bool *served,
 		     struct err *err) MUST_CHECK;
 bool published_set_owner(struct published *p, struct slice owner, bool served,
 			 struct err *err) MUST_CHECK;
+
+/* Whether there is a gateway, and it withholds a pin that was made while there was none. */
+bool published_withholds(const struct published *p, const struct owner_pin *pin);
 
 /* Appends a pin's URL, unless it has none or that cannot be read now. */
 void published_url(struct published *p, const struct owner_pin *pin, struct buf *out);

@@ -35,5 +35,6 @@ struct pin_ask {
 	bool inherit;
 	bool inherit_mode;        /* a replacement also gets the old pin's mode, and not `direct` */
 	bool has_gateway_history; /* it continues an earlier pin, so no gateway default applies */
+	bool is_site;             /* a version of a site, which its owner means to publish */
 	bool keeps_expiry;        /* it is that of the same content already, so no bound applies */
 };

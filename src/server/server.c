@@ -390,7 +390,20 @@ static struct proxy_rules proxies_of(const struct server *s)
 
 #define WAITING_PER_OWNER 256 /* downloads, or gateway requests of a client */
 
-static void make_api(struct server *s)
+static bool record_gateway(struct server *s, struct gateway_gaps *out, struct err *err)
+{
+	const struct gateway_start start = {
+		.listens = *s->config->gateway.listen != '\0',
+		.has_public_url = *s->config->gateway.public_url != '\0',
+		.has_peers = s->clustered,
+		.now_us = clock_wall_us(&s->clock),
+	};
+
+	return gateway_gaps_record_start(
+		&(struct documents){ .store = s->store, .clock = &s->clock }, start, out, err);
+}
+
+static void make_api(struct server *s, const struct gateway_gaps *gateway_gaps)
 {
 	const struct config *c = s->config;
 	/* `pinfold up` holds the leader lease alone, on any store. */
@@ -418,6 +431,7 @@ static void make_api(struct server *s)
 					.rf_min = (int32_t)c->owner.rf_min,
 					.rf_max = (int32_t)c->owner.rf_max,
 					.gateway_off = c->gateway.by_default == GATEWAY_OFF,
+					.gateway_gaps = *gateway_gaps,
 					.bounds = bounds,
 					.changed = requests_changed,
 					.changed_ctx = s,
@@ -612,6 +626,7 @@ static unsigned lane_of_cid(void *server, struct slice cid)
 
 static bool build(struct server *s, struct err *err)
 {
+	struct gateway_gaps gateway_gaps;
 	const struct config *c = s->config;
 
 	if (!tracing_from_env(s->mem, s->metrics, &s->tracer, err) || !open_store(s, err) ||
@@ -666,9 +681,9 @@ static bool build(struct server *s, struct err *err)
 			    err) ||
 	    !start_hub(s, err))
 		return false;
-	if (!watch_jobs(s, err))
+	if (!watch_jobs(s, err) || !record_gateway(s, &gateway_gaps, err))
 		return false;
-	make_api(s);
+	make_api(s, &gateway_gaps);
 	if (!transfer_threads_new(s, &s->transfers, err))
 		return false;
 	make_deciders(s);

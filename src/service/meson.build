@@ -82,6 +82,7 @@ service = declare_dependency(
     'peers.c',
     'pins/gate.c',
     'pins/gateway_default.c',
+    'pins/gateway_gaps.c',
     'pins/pending_bytes.c',
     'pins/pin_ask.c',
     'pins/pin_fold.c',
@@ -114,7 +115,7 @@ foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'fo
 endforeach
 
 foreach t : ['follows/follow', 'follows/ipns_key', 'follows/publish', 'follows/site',
-  'follows/visit', 'pins/gate', 'pins/pending_bytes', 'pins/pin_ask',
+  'follows/visit', 'pins/gate', 'pins/gateway_gaps', 'pins/pending_bytes', 'pins/pin_ask',
   'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
   'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',

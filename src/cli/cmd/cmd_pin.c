@@ -231,6 +231,9 @@ void print_pin(struct client *client, const json_t *pin)
 	print_line("entry", with_entry_notes(mem, pin, ""), mem);
 	print_line("revision", member(mem, pin, "revision", ""), mem);
 	print_line("url", member(mem, pin, "url", ""), mem);
+	if (json_object_get(pin, "gateway"))
+		print_line("gateway", "off, because the pin was made while there was no gateway",
+			   mem);
 	print_line("owner", client->owner ? client->owner : "", mem);
 	FOR_EACH_SETTING (s, SETTINGS_ALL) {
 		if (s->kind == KIND_WORDS || s->kind == KIND_ADDRESSES)

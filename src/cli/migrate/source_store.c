@@ -9,6 +9,7 @@
 #include "migrate/accounts.h"
 #include "planning/wanted.h"
 #include "service/access/members.h"
+#include "service/pins/gateway_gaps.h"
 #include "service/recovery.h"
 #include "store/kept.h"
 #include "store/schema.h"
@@ -22,8 +23,9 @@ struct replaced_pin {
 
 struct source {
 	struct store_move move;
-	struct slice pin_name; /* of the Kubo pins that the source made */
-	struct arena *mem;     /* reset for each CID */
+	struct slice pin_name;    /* of the Kubo pins that the source made */
+	struct gateway_gaps gaps; /* of the source; none unless the target has a gateway */
+	struct arena *mem;        /* reset for each CID */
 	enum exit_code code;
 	uint64_t n_unpinning; /* copies that the source was about to remove */
 	struct replaced_pin
@@ -306,6 +308,9 @@ static enum exit_code add_pin(struct source *s, const struct scanned_pin *scanne
 						.given = SETTINGS_BESIDE_CLUSTER } };
 
 	pin.pin = cluster_pin_of(scanned->request, s->mem);
+	if (gateway_gaps_withhold(&s->gaps, create->created_at, now->meta))
+		pin.pin.metadata =
+			pin_meta_with_gateway(pin.pin.metadata, &SLICE_LIT("off"), s->mem);
 	pin.pin.migration = (struct pin_migration){
 		.source_id = SLICE_OF(create->request_id.bytes, sizeof(create->request_id.bytes)),
 		.holders = holders_of(s, scanned),
@@ -416,6 +421,22 @@ static bool on_cid(void *ctx, const struct cid_view *view, struct slice position
 				  copy_status(&view->copies[i]).holds != HOLDS_NOTHING;
 	s->code = add_requests(s, view);
 	return s->code == EXIT_DONE;
+}
+
+/* A pin that the source withheld from its gateway opts out of the target's.  A target without a gateway
+ * withholds it by itself. */
+static enum exit_code read_gaps(struct source *s)
+{
+	CLEANUP(json) json_t *gateway = NULL;
+	const enum exit_code code =
+		client_call(&s->move.m->client, "GET", "/v1/gateway", NULL, &gateway);
+	struct err err;
+
+	if (code || !json_is_true(json_object_get(gateway, "enabled")))
+		return code;
+	if (!gateway_gaps_read(s->move.from->store, &s->gaps, &err))
+		return offline_failed(&err);
+	return EXIT_DONE;
 }
 
 static enum exit_code copy_pins(struct source *s)
@@ -541,6 +562,8 @@ static enum exit_code copy_all(struct source *source)
 		code = copy_node(m, &s->peers[i], s->move.whole && s->move.stage == STAGE_BEGUN);
 	if (!code && !pins_only)
 		code = copy_before_pins(s);
+	if (!code)
+		code = read_gaps(source);
 	if (!code)
 		code = copy_pins(source);
 	return code || pins_only ? code : copy_after_pins(s);

@@ -504,6 +504,8 @@ static void write_url(struct json_writer *w, const struct owner_pin *row,
 	if (published)
 		published_url(published, row, &url);
 	json_key_str_if(w, "url", buf_slice(&url));
+	if (published && published_withholds(published, row))
+		json_key_cstr(w, "gateway", "off");
 }
 
 /* A pin that is not pinned now, but was, or has some of its copies. */

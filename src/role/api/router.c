@@ -61,8 +61,10 @@ struct api *api_new(const struct api_options *options)
 	api->download_slots = slots_new(options->download_slots);
 	api->gateway_slots = slots_new(options->gateway.slots);
 	api->gateway_rate = rate_new();
-	api->published = published_new((struct documents){ options->store, options->clock },
-				       options->traffic, options->gateway.public_url);
+	api->published =
+		published_new((struct documents){ options->store, options->clock },
+			      options->traffic, &pins_options_of(options->pins)->gateway_gaps,
+			      options->gateway.public_url);
 	api->links = links_new(LINKS_BYTES, random_secret());
 	api->gateway_replies = fair_cache_new(options->gateway.cache_bytes, random_secret());
 	api->proxy_paths = fair_cache_new(PROXY_PATHS_BYTES, random_secret());

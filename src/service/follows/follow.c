@@ -17,6 +17,7 @@ struct pin_ask follow_pin_ask(const struct follow *f)
 		ask.name = slice_str(f->name.text);
 	ask.given |= ASK_NAME;
 	ask.has_gateway_history = true;
+	ask.is_site = follow_is_site(f);
 	return ask;
 }
 

@@ -1,5 +1,6 @@
 #include "service/follows/follows.h"
 
+#include "service/pins/gateway_default.h"
 #include "service/pins/pin_ask.h"
 
 static struct doc_name name_of(struct follow_ref ref)
@@ -72,7 +73,10 @@ bool follows_set_gateway(struct pins *pins, const struct pins_call *call, const 
 		if (!store_find(pins_options_of(pins)->store, f->owner, f->versions[i].pin, mem,
 				&pin, err))
 			return false;
-		if (!pin || pin_meta_opts_out(pin->meta) == slice_eq_str(value, "off"))
+		if (!pin)
+			continue;
+		if (pin_meta_opts_out(pin->meta) == slice_eq_str(value, "off") &&
+		    !gateway_withholds(pins, pin))
 			continue;
 		if (!pins_revise(pins, call, pin->request_id, 0, &ask, mem, &result,
 				 &(uint64_t){ 0 }, err))

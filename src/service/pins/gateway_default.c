@@ -102,3 +102,60 @@ bool gateway_default_apply(struct pins *pins, struct slice owner, struct pin_ask
 	}
 	return true;
 }
+
+bool gateway_withholds(const struct pins *pins, const struct owner_pin *pin)
+{
+	return gateway_gaps_withhold(&pins->options.gateway_gaps, pin->created_at, pin->meta);
+}
+
+static bool says_on(struct pair_list meta)
+{
+	return pin_meta_gateway(meta) && !pin_meta_opts_out(meta);
+}
+
+/* "on" and no entry are the same value of SETTING_GATEWAY, so only SETTING_META stores the entry. */
+static void store_on(struct pin_ask *ask, struct pair_list meta, struct arena *mem)
+{
+	ask->meta = pin_meta_with_gateway(meta, &SLICE_LIT("on"), mem);
+	ask->given |= SETTING_META;
+}
+
+bool gateway_gaps_apply_new(struct pins *pins, const struct owner_pin *earlier, struct pin_ask *ask,
+			    struct arena *mem, struct err *err)
+{
+	struct gateway_gaps gaps = pins->options.gateway_gaps;
+
+	if (pin_meta_opts_out(ask->meta))
+		return true;
+	if (says_on(ask->meta) || ask->is_site) {
+		if (gateway_gaps_last_is_open(&gaps))
+			store_on(ask, ask->meta, mem);
+		return true;
+	}
+	if (!earlier || !gateway_withholds(pins, earlier))
+		return true;
+	/* Another server may have started a gateway since this one did not. */
+	if (pins->options.shared && gateway_gaps_last_is_open(&gaps) &&
+	    !gateway_gaps_read(pins->options.store, &gaps, err))
+		return false;
+	if (gateway_gaps_last_is_open(&gaps) ||
+	    !gateway_gaps_withhold(&gaps, earlier->created_at, earlier->meta))
+		return true;
+	ask->meta = pin_meta_with_gateway(ask->meta, &SLICE_LIT("off"), mem);
+	ask->given |= SETTING_GATEWAY;
+	return true;
+}
+
+void gateway_gaps_apply_change(const struct pins *pins, const struct owner_pin *pin,
+			       struct pin_ask *ask, struct arena *mem)
+{
+	if (!gateway_gaps_withhold(&pins->options.gateway_gaps, pin->created_at,
+				   (struct pair_list){ 0 }))
+		return;
+	if (!(ask->given & SETTING_META)) {
+		if (says_on(ask->meta) && !pin_meta_gateway(pin->meta))
+			store_on(ask, pin->meta, mem);
+	} else if (says_on(pin->meta) && !pin_meta_gateway(ask->meta)) {
+		store_on(ask, ask->meta, mem);
+	}
+}

@@ -33,3 +33,17 @@ bool gateway_default_set(struct pins *pins, struct slice owner, enum gateway_def
 /* Opts `ask` out if the default says so, unless it has a setting or `has_gateway_history`. */
 bool gateway_default_apply(struct pins *pins, struct slice owner, struct pin_ask *ask,
 			   struct arena *mem, struct err *err) MUST_CHECK;
+
+/* ---- pins that are made, or were made, while there is no gateway: see gateway_gaps.h ---- */
+
+/* Whether the gateway withholds this pin for that reason. */
+bool gateway_withholds(const struct pins *pins, const struct owner_pin *pin);
+
+/* Prepares the ask for a new pin.  Without a gateway, a wish to be published is stored in the metadata.
+ * With one, the pin opts out if it continues `earlier`, which may be NULL, and that pin is withheld. */
+bool gateway_gaps_apply_new(struct pins *pins, const struct owner_pin *earlier, struct pin_ask *ask,
+			    struct arena *mem, struct err *err) MUST_CHECK;
+
+/* Prepares a change of `pin`.  If it was made in a gap, "on" is stored in its metadata and stays there. */
+void gateway_gaps_apply_change(const struct pins *pins, const struct owner_pin *pin,
+			       struct pin_ask *ask, struct arena *mem);

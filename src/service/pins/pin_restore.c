@@ -1,6 +1,7 @@
 #include "service/pins/pin_restore.h"
 
 #include "service/lost_found.h"
+#include "service/pins/gateway_default.h"
 #include "service/pins/pin_ask.h"
 #include "store/event_log.h"
 
@@ -206,6 +207,8 @@ bool pins_restore(struct pins *pins, const struct pins_call *call, const struct 
 		if (!records[m] || refs[i].at_us < since_us)
 			settle(&results[i], PINS_NOT_FOUND, "there is no such removed pin");
 		else if (!prepare(&s, records[m], &asks[m], &results[i], &go, err))
+			return false;
+		if (go && !gateway_gaps_apply_new(pins, &records[m]->pin, &asks[m], mem, err))
 			return false;
 		from[m] = i;
 		m += go;

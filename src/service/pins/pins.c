@@ -147,6 +147,8 @@ static bool prepare_replace(struct verb_call *v, struct entry *e, struct err *er
 		return false;
 	if (from)
 		inherit(v, e, from);
+	if (!e->settled && !gateway_gaps_apply_new(v->pins, from, &e->item.ask, v->mem, err))
+		return false;
 	return verb_admit(v, e, GATE_REPLACE, err) &&
 	       (e->settled ||
 		predecessor_prefer_nodes(v->pins->options.store, from, &e->item.ask, v->mem, err));
@@ -156,7 +158,8 @@ static bool prepare_replace(struct verb_call *v, struct entry *e, struct err *er
 static bool take_gateway_default(struct verb_call *v, struct entry *e, struct err *err)
 {
 	return e->settled ||
-	       gateway_default_apply(v->pins, v->call->owner, &e->item.ask, v->mem, err);
+	       (gateway_default_apply(v->pins, v->call->owner, &e->item.ask, v->mem, err) &&
+		gateway_gaps_apply_new(v->pins, NULL, &e->item.ask, v->mem, err));
 }
 
 /* The nodes may change between two calls with one idempotency key, so this follows its claim too. */
@@ -380,8 +383,10 @@ static bool change_one(struct pins *pins, const struct pins_call *call, enum pin
 	e = &v.entries[0];
 	verb_check_ask(&v, e, ask, false);
 	e->item.if_rev = if_rev;
-	ok = prepare(&v, e, verb, id, err) && verb_locate(&v, err) &&
-	     verb_admit(&v, e, verb == VERB_RETRY ? GATE_RETRY : GATE_REVISE, err) &&
+	ok = prepare(&v, e, verb, id, err) && verb_locate(&v, err);
+	if (ok && verb == VERB_REVISE && !e->settled && e->row)
+		gateway_gaps_apply_change(pins, e->row, &e->item.ask, mem);
+	ok = ok && verb_admit(&v, e, verb == VERB_RETRY ? GATE_RETRY : GATE_REVISE, err) &&
 	     verb_change(&v, err) && verb_confirm_revision(&v, e, err);
 	return verb_finish(&v, ok, mark, err);
 }

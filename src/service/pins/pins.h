@@ -35,6 +35,7 @@
 #include "model/pin_options.h"
 #include "service/leftovers.h"
 #include "service/owners.h"
+#include "service/pins/gateway_gaps.h"
 #include "store/store.h"
 
 #define PINS_BATCH_MAX      1000            /* items of one call */
@@ -45,14 +46,15 @@ struct pins_options { /* what they point to outlives the pins, and the store's c
 	struct store *store;
 	struct bus *bus;
 	struct clock *clock;
-	unsigned instance;          /* of `store`: for version_next() */
-	int64_t expiring_us;        /* of `store`: for the status in results */
-	bool shared;                /* other servers change pins too */
-	int64_t sole_since_us;      /* of all that ask the store, these pins alone are alive, and
+	unsigned instance;      /* of `store`: for version_next() */
+	int64_t expiring_us;    /* of `store`: for the status in results */
+	bool shared;            /* other servers change pins too */
+	int64_t sole_since_us;  /* of all that ask the store, these pins alone are alive, and
 				     * since then; 0: there may be others */
-	int32_t rf_min, rf_max;     /* where neither request nor owner says; 0: 1 */
-	bool gateway_off;           /* new pins opt out, where neither request nor owner says */
-	struct owner_bounds bounds; /* where the owner's row says nothing */
+	int32_t rf_min, rf_max; /* where neither request nor owner says; 0: 1 */
+	bool gateway_off;       /* new pins opt out, where neither request nor owner says */
+	struct gateway_gaps gateway_gaps; /* as they were when this server started */
+	struct owner_bounds bounds;       /* where the owner's row says nothing */
 	/* Told of each CID whose requests a verb has changed, by the verb's thread before it
 	 * returns; NULL: nobody wants to know. */
 	void (*changed)(void *ctx, struct slice cid);

@@ -227,6 +227,18 @@ class Pins(WithFakeNode):
         yield ["off"]
         self.assertIn("off", self.get("/v1/gateway").values())
 
+    @case("gateway publish")
+    def gateway_publish(self):
+        self.p = Pinfold(self.dir / self.owner, [self.fake().url], **FAST).start()
+        self.addCleanup(self.p.kill)
+        self.pin()
+        self.p.stop()
+        self.p.command += ["--gateway-public-url", "http://gw.test"]
+        self.p.start()
+        yield ["--yes"]
+        self.assertEqual(self.pins("meta"), [{"pinfold.gateway": "on"}])
+        self.p.stop()
+
     @case("deny add")
     def deny_add(self):
         yield [self.cid()]

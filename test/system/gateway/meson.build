@@ -6,6 +6,7 @@ system_tests += {
   'gateway_cache': {'run': [files('gateway_cache_test.py'), 'Cache'], 'suites': ['more']},
   'gateway_clients': {'run': [files('gateway_clients_test.py')], 'suites': ['once', 'full']},
   'gateway_default': {'run': [files('gateway_default_test.py')]},
+  'gateway_later': {'run': [files('gateway_later_test.py')], 'suites': ['once']},
   'gateway_origins': {'run': [files('gateway_origins_test.py')], 'suites': ['once']},
   'gateway_sites': {'run': [files('gateway_sites_test.py'), 'Sites'], 'suites': ['once', 'more']},
   'gateway': {'run': [files('gateway_test.py'), 'Serving', 'Configured'], 'suites': ['once']},

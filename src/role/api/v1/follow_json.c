@@ -160,7 +160,8 @@ static bool write_site(struct call *c, struct json_writer *w, const struct follo
 	json_key_str_if(w, "gateway_host",
 			*gateway->domain ? slice_str(gateway->domain)
 					 : gateway_url_host(gateway->public_url));
-	if (!is_allowed || (pin && pin_meta_opts_out(pin->meta)))
+	if (!is_allowed ||
+	    (pin && (pin_meta_opts_out(pin->meta) || published_withholds(c->api->published, pin))))
 		json_key_cstr(w, "hidden_by", is_allowed ? "opt_out" : "ban");
 	json_key_time_if(w, "valid_until", f->site.record.valid_until);
 	json_key_time_if(w, "announced", f->site.announced_at);
