@@ -842,8 +842,12 @@ const struct command commands[] = {
 		       { "backup", "NAME", "With --from-offsite, use this backup. pinfold offsite check lists them." } } },
 	{ "store mark-restored", "", "Turn restore mode on after restoring a snapshot or a disk image.",
 	  "Run it before you start a server. In restore mode nothing is unpinned, deleted by "
-	  "retention or billed. It also unlocks a keyspace from pinfold schema apply --for-restore.",
+	  "retention or billed, and the service is closed until pinfold store open. It also unlocks a keyspace from pinfold schema apply --for-restore.",
 	  cmd_store_mark_restored, .takes = TAKES_CONFIG },
+	{ "store open", "", "Open the service to all clients after a restore.",
+	  "First repeat what was revoked, suspended, denied or kept off the gateway since the backup. "
+	  "Restore mode stays on, so nothing is deleted until pinfold resume.",
+	  cmd_store_open, TO_SERVER },
 	{ "clock confirm", "", "Confirm the server's time after a clock jump or a long downtime.",
 	  "Expiry, retention, follows, webhooks and billing wait while the clock is more than clock.max_gap "
 	  "from the last time that the store saw. The command is refused if the clock of this "
@@ -1052,7 +1056,7 @@ const struct command commands[] = {
 		       { "release", NULL, "Unpin the held-back copies, and end restore mode. That "
 		                          "also removes the entries that were listed in it." } } },
 	{ "resume", "", "Show everything that waits for an operator, and end the wait.",
-	  "Covers restore mode, a clock in doubt, held-back copies and paused billing. It says "
+	  "Covers restore mode, a closed service, a clock in doubt, held-back copies and paused billing. It says "
 	  "what will happen and asks first. The entries of lost+found stay.",
 	  cmd_resume, TO_SERVER,
 	  .options = { { "yes", NULL, "Do not ask." },

@@ -166,6 +166,7 @@ enum exit_code cmd_bus_dlq(struct invocation *in);
 /* cmd_store.c */
 enum exit_code cmd_store_check(struct invocation *in);
 enum exit_code cmd_store_mark_restored(struct invocation *in);
+enum exit_code cmd_store_open(struct invocation *in);
 
 /* cmd_backup.c */
 enum exit_code cmd_store_backup(struct invocation *in);

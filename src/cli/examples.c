@@ -155,6 +155,7 @@ static const struct {
 	{ "store backup",
 	  "pinfold store backup --server https://pins.example.org - > pinfold-$(date +%F).tar" },
 	{ "store mark-restored", "pinfold store mark-restored --config /etc/pinfold/config.json" },
+	{ "store open", "pinfold store open --data /var/lib/pinfold" },
 	{ "clock confirm", "pinfold clock confirm" },
 	{ "store restore", "pinfold store restore /backup/monday --data /var/lib/pinfold" },
 	{ "store restore", "pinfold store restore --replace pinfold-2026-03-02.tar" },

@@ -12,6 +12,7 @@ cli_needs = [server, load, dag, dependency('openssl'), dependency('libsystemd')]
 cli = declare_dependency(
   link_with: static_library('cli',
     commit_c,
+    'access_carry.c',
     'ask.c',
     'backup_files.c',
     'call_retry.c',

@@ -458,6 +458,7 @@ static void make_api(struct server *s, const struct gateway_gaps *gateway_gaps)
 		.reservations = s->reservations,
 		.calls_per_owner = listeners_calls_per_owner(s),
 		.readiness = &s->readiness,
+		.closed = &s->closed,
 		.metrics = s->metrics,
 		.slo = s->counting.slo,
 		.tracer = s->tracer,
@@ -635,7 +636,8 @@ static bool build(struct server *s, struct err *err)
 							    s->cluster_store,
 							    s->metrics,
 							    c->clock.max_gap_us,
-							    c->peer.suspect_us },
+							    c->peer.suspect_us,
+							    &s->closed },
 			      &s->timekeeper, err))
 		return false;
 	if (c->owner.keep_removed_us > 0)

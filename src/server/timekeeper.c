@@ -93,6 +93,8 @@ static bool step(void *keeper, int64_t until_us UNUSED, int64_t *due_us, struct 
 	*due_us = clock_mono_us(o->docs.clock) + STEP_US;
 	if (!recovery_step(&o->docs, o->max_gap_us, mem, &k->holds, err))
 		return false;
+	if (k->holds.restored_at > 0)
+		closed_watch_raise(o->closed);
 	k->holds.checked = (struct slice){ 0 };
 	publish(k, clock_wall_us(o->docs.clock));
 	log_single_copies(k);

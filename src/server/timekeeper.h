@@ -7,13 +7,15 @@
 #include "base/metrics.h"
 #include "server/scylla/cluster_store.h"
 #include "service/documents.h"
+#include "service/restored.h"
 
 struct timekeeper_options { /* what they point to outlives it */
 	struct documents docs;
 	struct cluster_store *cluster; /* NULL: the store is embedded */
 	struct metrics *metrics;
 	int64_t max_gap_us;
-	int64_t peer_up_us; /* for the daily advice on single copies; 0: none is logged */
+	int64_t peer_up_us;          /* for the daily advice on single copies; 0: none is logged */
+	struct closed_watch *closed; /* is raised at each step in restore mode */
 };
 
 struct timekeeper;

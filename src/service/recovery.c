@@ -108,6 +108,12 @@ bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch, 
 	return restored_mark(docs->store, now > last ? now : last + 1, err);
 }
 
+/* A running server looks for the closure while it sees the mark, and only the mark's end clears it. */
+bool recovery_mark_and_close(const struct documents *docs, struct err *err)
+{
+	return recovery_mark_restored(docs, 0, err) && restored_close(docs->store, err);
+}
+
 static bool prepare_end(struct change *c)
 {
 	if (c->holds.restored_at == 0)

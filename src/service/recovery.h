@@ -25,6 +25,9 @@ bool recovery_doubts_clock(const struct documents *docs, bool *out, struct err *
 bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch,
 			    struct err *err) MUST_CHECK;
 
+/* The same for a restore that an operator announces.  It also closes the store: see restored.h. */
+bool recovery_mark_and_close(const struct documents *docs, struct err *err) MUST_CHECK;
+
 /* Prepares the end of restore mode, and does nothing outside it.  With `release`, the entries of
  * lost+found that were listed are to go.  It must precede restored_clear(). */
 bool recovery_prepare_end(const struct documents *docs, bool release, struct err *err) MUST_CHECK;

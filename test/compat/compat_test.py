@@ -44,6 +44,7 @@ class Released(servers.Story):
                 p.cli(*restore, key=False, PINFOLD_SERVER=None)
                 self.assertEqual({file.name: file.read_bytes() for file in backup.iterdir()}, before)
                 self.addCleanup(p.start().stop)
+                p.cli("store", "open")
                 release.assert_same_replies(self, p, "rocksdb", restored=True)
 
 

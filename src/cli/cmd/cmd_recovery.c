@@ -11,6 +11,7 @@
 #include "cli/client_pages.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
+#include "cli/outcome.h"
 #include "cli/progress.h"
 #include "model/lost_found.h"
 #include "model/pin_settings.h"
@@ -348,4 +349,20 @@ enum exit_code cmd_clock_confirm(struct invocation *in)
 	enum exit_code code = client_open(in, &client);
 
 	return code ? code : confirm_clock(&client, !is_given(in, "force"));
+}
+
+enum exit_code cmd_store_open(struct invocation *in)
+{
+	CLEANUP(client_close) struct client client = { 0 };
+	CLEANUP(json) json_t *reply = NULL;
+	enum exit_code code = client_open(in, &client);
+
+	if (!code)
+		code = client_call(&client, "POST", "/v1/store/open", NULL, &reply);
+	if (code)
+		return code;
+	if (client.json)
+		print_json(reply);
+	say_done(in, "The service is open.");
+	return EXIT_DONE;
 }

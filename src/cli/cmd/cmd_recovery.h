@@ -3,20 +3,14 @@
 
 #include "cli/client.h"
 
-#define RESTORE_ADVICE                                                                           \
-	"Nothing is unpinned or billed until you say so. Start the server and run `pinfold "     \
-	"resume`.\nwarning: API keys that were revoked or rotated since the backup work again. " \
-	"Review "                                                                                \
-	"`pinfold key ls --all-owners` and revoke them again. Do the same for roles, policies, " \
-	"second factors, webhooks and `pinfold auth revoke`.\n" OPT_OUT_ADVICE
+#define RESTORE_ADVICE                                                                       \
+	"Nothing is unpinned or billed until you say so. Start the server and run `pinfold " \
+	"resume`.\n"
 
-#define OPT_OUT_ADVICE                                                                             \
-	"warning: Gateway opt-outs since the backup are undone, so that content is public again. " \
-	"Repeat them.\n"
-
-#define DENY_ADVICE                                                                               \
-	"warning: Deny entries that were added since the backup are missing, so that content is " \
-	"fetched and served again. Add them again with `pinfold deny add`.\n"
+#define CLOSED_ADVICE                                                                              \
+	"The service is closed: only admins are admitted, and only sites are served. Repeat what " \
+	"was revoked, suspended, denied or kept off the gateway since the backup. Then `pinfold "  \
+	"store open` or `pinfold resume` opens it.\n"
 
 /* Warns of the nodes in the member "outstanding", and says what follows.  False if there are none. */
 bool warn_of_outstanding(struct arena *mem, const json_t *reply, const char *consequence);

@@ -85,6 +85,10 @@ static void print_waits(struct arena *mem, const json_t *status, const struct wa
 		printf("The store was restored from a backup at %s.\n"
 		       "  Unpinning, expiry and the deletion of old records will start again.\n",
 		       w->restored);
+	if (json_object_get(status, "closed"))
+		puts("The service is closed, and will open.\n"
+		     "  Whatever was revoked, suspended, denied or kept off the gateway since the "
+		     "backup will be accessible, unless you have repeated that.");
 	if (w->clock)
 		printf("The server's clock shows %s, far from the last trusted time %s.\n"
 		       "  It will be trusted if the clock of this machine agrees.\n",
@@ -149,11 +153,6 @@ enum exit_code cmd_resume(struct invocation *in)
 	}
 	print_waits(in->mem, status, &w);
 	(void)fflush(stdout);
-	if (w.restored)
-		(void)fputs(OPT_OUT_ADVICE "warning: Deny entries that were added since the backup "
-					   "are missing, unless `pinfold store restore --replace` "
-					   "has carried them over. Check `pinfold deny ls`.\n",
-			    stderr);
 	code = w.billing ? show_paused_billing(&client) : EXIT_DONE;
 	if (code)
 		return code;

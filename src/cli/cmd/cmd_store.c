@@ -154,8 +154,8 @@ static bool mark_restored(struct offline *o, struct err *err)
 	const struct documents docs = { .store = o->store, .clock = &o->clock };
 
 	if (!o->cluster)
-		return recovery_mark_restored(&docs, 0, err);
-	return store_check_key(o->store, err) && recovery_mark_restored(&docs, 0, err) &&
+		return recovery_mark_and_close(&docs, err);
+	return store_check_key(o->store, err) && recovery_mark_and_close(&docs, err) &&
 	       cluster_store_unlock(o->opened, err);
 }
 
@@ -179,6 +179,6 @@ enum exit_code cmd_store_mark_restored(struct invocation *in)
 	} else if (!mark_restored(&o, &err)) {
 		return offline_failed(&err);
 	}
-	fputs("Marked the store as restored.\n" RESTORE_ADVICE DENY_ADVICE, stderr);
+	fputs("Marked the store as restored.\n" RESTORE_ADVICE CLOSED_ADVICE, stderr);
 	return EXIT_DONE;
 }

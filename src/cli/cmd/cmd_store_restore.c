@@ -10,6 +10,7 @@
 #include "backup/receiver.h"
 #include "base/counted.h"
 #include "base/dir.h"
+#include "cli/access_carry.h"
 #include "cli/backup_files.h"
 #include "cli/client.h"
 #include "cli/cmd/cmd_recovery.h"
@@ -38,7 +39,7 @@ static bool mark(const char *path, struct err *err)
 	CLEANUP(offline_close) struct offline o = { 0 };
 
 	return (offline_open(path, OFFLINE_CHANGE, &o, err) &&
-		recovery_mark_restored(&(struct documents){ o.store, &o.clock }, 0, err)) ||
+		recovery_mark_and_close(&(struct documents){ o.store, &o.clock }, err)) ||
 	       err_wrap(err, "cannot mark %s as restored", path);
 }
 
@@ -162,10 +163,25 @@ static bool swap_stores(const char *path, const char *fresh, const char *old, st
 		       strerror(errno));
 }
 
-/* The old store may be damaged, so only its deny list is read, before it is locked.  The lock keeps out
- * a server that has another data directory.  *old is its new name. */
+/* What the restored store takes over from the old one. */
+struct carried {
+	struct deny_carry denied;
+	struct access_carry access;
+};
+
+static bool carry_over(struct carried *carried, const char *path, struct err *err)
+{
+	if (!deny_carry_write(&carried->denied, path, err))
+		return false;
+	if (carried->denied.gap)
+		carried->access.gap = carried->denied.gap;
+	return access_carry_write(&carried->access, path, err);
+}
+
+/* The old store may be damaged, so only its restrictions are read, before it is locked.  The lock keeps
+ * out a server that has another data directory.  *old is its new name. */
 static bool replace(struct restore_source *from, const char *link, struct arena *mem,
-		    const char **old, struct deny_carry *denied, struct err *err)
+		    const char **old, struct carried *carried, struct err *err)
 {
 	char path[PATH_MAX];
 	const int lock = realpath(link, path) ? open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
@@ -176,12 +192,13 @@ static bool replace(struct restore_source *from, const char *link, struct arena 
 		return err_set(err, ERR_INVALID, "cannot open %s: %s", link, strerror(errno));
 	fresh = sibling(path, "new", mem);
 	*old = sibling(path, "old", mem);
-	*denied = deny_carry_read(path, mem);
+	carried->denied = deny_carry_read(path, mem);
+	carried->access = access_carry_read(path, mem);
 	if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
 		ok = err_set(err, ERR_UNAVAILABLE,
 			     "%s is in use; stop the program that has it open", path);
 	else
-		ok = restore(from, fresh, mem, err) && deny_carry_write(denied, fresh, err);
+		ok = restore(from, fresh, mem, err) && carry_over(carried, fresh, err);
 	ok = ok && offline_give_back(fresh, path, err) && swap_stores(path, fresh, *old, err);
 	if (!ok)
 		dir_remove_flat(fresh);
@@ -223,8 +240,11 @@ static const char *describe_store(const char *path, struct arena *mem)
 		       : arena_printf(mem, "warning: Cannot count its pins: %s", err.text);
 }
 
-static void report_deny_list(const struct deny_carry *denied)
+static void report_carried(const struct carried *carried)
 {
+	const struct deny_carry *denied = &carried->denied;
+	const struct access_counts *n = &carried->access.changed;
+
 	if (!denied->gap || denied->added > 0)
 		(void)fprintf(stderr,
 			      "Carried over the deny list of the old store. Entries that the "
@@ -234,9 +254,17 @@ static void report_deny_list(const struct deny_carry *denied)
 		(void)fputs("Pins of that content may be back. They are not fetched or served; "
 			    "remove them again.\n",
 			    stderr);
-	if (denied->gap)
-		(void)fprintf(stderr, DENY_ADVICE "They were not carried over, because %s.\n",
-			      denied->gap);
+	if (carried->access.gap)
+		(void)fprintf(
+			stderr,
+			"Not all restrictions could be carried over, because %s.\n" CLOSED_ADVICE,
+			carried->access.gap);
+	else
+		(void)fprintf(stderr,
+			      "Carried over the restrictions since the backup: %zu of keys and "
+			      "tokens, %zu of roles, %zu of owners, and %zu of the "
+			      "gateway.\n",
+			      n->credentials, n->roles, n->owners, n->opt_outs);
 }
 
 /* No server and no other restore can run meanwhile. */
@@ -256,7 +284,7 @@ static void delete_unfinished(const char *link, struct arena *mem)
 
 /* A failure that changes nothing leaves the marker as it was. */
 static bool restore_marked(const struct invocation *in, struct restore_source *from,
-			   const char *path, const char **old, struct deny_carry *denied,
+			   const char *path, const char **old, struct carried *carried,
 			   struct err *err)
 {
 	const bool had_store = access(path, F_OK) == 0;
@@ -272,7 +300,7 @@ static bool restore_marked(const struct invocation *in, struct restore_source *f
 		return false;
 	if (was_marked)
 		delete_unfinished(path, in->mem);
-	ok = had_store ? replace(from, path, in->mem, old, denied, err)
+	ok = had_store ? replace(from, path, in->mem, old, carried, err)
 		       : restore(from, path, in->mem, err);
 	if (ok)
 		return restore_marker_clear(path, err);
@@ -284,7 +312,8 @@ static bool restore_marked(const struct invocation *in, struct restore_source *f
 
 static enum exit_code restore_store(struct invocation *in, struct restore_source *from)
 {
-	struct deny_carry denied = { .gap = "there was no old store" };
+	const char *const no_store = "there was no old store";
+	struct carried carried = { .denied.gap = no_store, .access.gap = no_store };
 	struct offline like = { 0 };
 	const char *path = offline_path(in, &like), *old = NULL, *description;
 	struct err err;
@@ -299,7 +328,7 @@ static enum exit_code restore_store(struct invocation *in, struct restore_source
 	is_new = access(like.data, F_OK) != 0;
 	if (!offline_keep_servers_out(like.data, &lock, &err))
 		return offline_failed(&err);
-	ok = restore_marked(in, from, path, &old, &denied, &err);
+	ok = restore_marked(in, from, path, &old, &carried, &err);
 	description = ok ? describe_store(path, in->mem) : NULL;
 	ok = ok && offline_give_back(path, like.data, &err);
 	server_file_remove(like.data, lock);
@@ -314,7 +343,7 @@ static enum exit_code restore_store(struct invocation *in, struct restore_source
 			      old);
 	(void)fprintf(stderr, "Restored %s from %s.\n%s\n" RESTORE_ADVICE, path, from->name,
 		      description);
-	report_deny_list(&denied);
+	report_carried(&carried);
 	return EXIT_DONE;
 }
 

@@ -489,7 +489,11 @@ static void warn_of_doubt(struct store_move *s, enum move_doubt doubt)
 			"the source may lack recent pins, renewals and payments, so nothing is "
 			"unpinned or invoiced; see `pinfold status`, and `pinfold drift --foreign` "
 			"for pins that were made since the backup");
-	else if (doubt == DOUBT_BILLING && s->move.whole)
+	if (doubt == DOUBT_RESTORED && s->move.whole)
+		migration_warns(s->m, "closed",
+				"the source may lack revocations and opt-outs, so only admins are "
+				"admitted; repeat them, and run `pinfold store open`");
+	if (doubt == DOUBT_BILLING && s->move.whole)
 		migration_warns(s->m, "billing",
 				"paused, as in the source; run `pinfold billing resume`");
 }

@@ -195,6 +195,27 @@ static bool admit_known(struct call *c, bool *go, struct err *err)
 	return !names_owner || !*go || call_refresh_caches(c, c->owner, err);
 }
 
+/* A closed store may hold credentials that were revoked.  An upload link has no `who`, and so no role. */
+static bool admit_while_closed(struct call *c, bool *go, struct err *err)
+{
+	const struct api_options *o = &c->api->options;
+	struct grants grants = { 0 };
+	bool is_closed;
+
+	if (!closed_watch_read(o->closed, o->store, &is_closed, err))
+		return false;
+	*go = !is_closed || c->route->action == ACTION_METRICS_READ;
+	if (*go)
+		return true;
+	if (*c->who.subject && !access_grants(o->access, &c->who, ALL_OWNERS, &grants, err))
+		return false;
+	*go = grants_allow(grants, ACTION_CLUSTER_WRITE) != NULL;
+	if (*go)
+		return true;
+	c->decision = (struct decision){ .verdict = VERDICT_DENIED, .why = CLOSED_AFTER_RESTORE };
+	return reply_error(c, API_UNAVAILABLE, CLOSED_AFTER_RESTORE);
+}
+
 bool call_admit(struct call *c, bool *go, struct err *err)
 {
 	c->address = call_address(c);
@@ -203,16 +224,18 @@ bool call_admit(struct call *c, bool *go, struct err *err)
 		return true;
 	if (call_is_by_upload_link(c)) {
 		c->target = "upload link"; /* the audit log must not get the token */
-		*go = true;
-		return true;
+		return admit_while_closed(c, go, err);
 	}
 	if (c->route->action == ACTION_SIGN_IN) {
 		*go = admit_sign_in(c);
 		return true;
 	}
-	if (!authenticate(c, err))
+	if (!authenticate(c, err) || (!c->refused && !admit_while_closed(c, go, err)))
 		return false;
-	return c->refused || admit_known(c, go, err);
+	if (!*go)
+		return true;
+	*go = false;
+	return admit_known(c, go, err);
 }
 
 bool call_key_is_good(const struct call *c, bool *good, struct err *err)

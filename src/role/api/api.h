@@ -37,6 +37,7 @@
 #include "service/keys.h"
 #include "service/peers.h"
 #include "service/pins/pins.h"
+#include "service/restored.h"
 #include "service/webhooks/destinations.h"
 #include "slo/slo_tracker.h"
 #include "store/roster.h"
@@ -133,6 +134,7 @@ struct api_options { /* what they point to outlives the api */
 	struct peer_watch *peer_watch;     /* may be NULL */
 	struct reservations *reservations; /* may be NULL */
 	const struct readiness *readiness; /* may be NULL */
+	struct closed_watch *closed;       /* may be NULL */
 	struct tracer *tracer;             /* may be NULL */
 	struct events *events;             /* for /v1/events; may be NULL */
 

@@ -355,5 +355,6 @@ route_handler v1_events, v1_unbind_peer;
 route_handler v1_store_backup, v1_stream_backup, v1_store_check;
 route_handler v1_get_offsite, v1_sync_offsite, v1_remove_offsite;
 route_handler v1_list_removed, v1_restore_removed, v1_remove_kept;
+route_handler v1_open_store;
 route_handler v1_mark_restored, v1_confirm_clock, v1_list_open_invoices, v1_resume_billing;
 route_handler v1_status, v1_openapi, get_health, get_ready, get_metrics;

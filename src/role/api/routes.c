@@ -103,6 +103,7 @@ static const struct route routes[] = {
 	{ METHOD_GET, "/v1/store/backup", ACTION_STORE_READ, false, v1_stream_backup },
 	{ METHOD_POST, "/v1/store/restored", ACTION_STORE_WRITE, false, v1_mark_restored,
 	  REPEAT_SAME },
+	{ METHOD_POST, "/v1/store/open", ACTION_CLUSTER_WRITE, false, v1_open_store, REPEAT_SAME },
 	{ METHOD_POST, "/v1/clock/confirm", ACTION_STORE_WRITE, false, v1_confirm_clock,
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/store/check", ACTION_STORE_READ, false, v1_store_check, REPEAT_SAME },

@@ -9,6 +9,7 @@
 #include "role/attention/objectives.h"
 #include "service/lost_server.h"
 #include "service/recovery.h"
+#include "service/restored.h"
 
 #define BACKUP_OLD_US    (26 * US_PER_H)      /* a daily backup may be late */
 #define DISK_AMPLE_BYTES (UINT64_C(20) << 30) /* however large the disk is */
@@ -65,13 +66,20 @@ bool check_holds(struct check_step *step, struct err *err)
 {
 	const struct attention_options *o = step->options;
 	const int64_t now_us = clock_wall_us(o->clock);
+	bool is_closed = false;
 	struct holds holds;
 
 	step->reads += 2;
 	if (!recovery_read(&step->docs, step->mem, &holds, err))
 		return false;
-	if (holds.restored_at > 0)
+	if (holds.restored_at > 0) {
+		step->reads++;
+		if (!restored_is_closed(step->docs.store, &is_closed, err))
+			return false;
 		add_fact(step, ATTENTION_RESTORE_MODE, restore_detail(step, &holds));
+	}
+	if (is_closed)
+		add_fact(step, ATTENTION_SERVICE_CLOSED, NULL);
 	if (holds_need_clock_confirmed(&holds, now_us))
 		add_fact(step, ATTENTION_CLOCK_IN_DOUBT, clock_detail(&holds, now_us, step->mem));
 	if (holds.billing_paused)

@@ -121,6 +121,12 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.one = "The store was restored from a backup. No copy is unpinned, no pin expires and no old record is deleted until you resume.",
 		.command = "pinfold resume",
 	},
+	[ATTENTION_SERVICE_CLOSED] = {
+		.name = "service_closed",
+		.severity = SEVERITY_CRITICAL,
+		.one = "The service is closed after a restore: only admins are admitted, and only sites are served. Repeat the revocations, opt-outs and deny entries since the backup, and then open it.",
+		.command = "pinfold store open",
+	},
 	[ATTENTION_CLOCK_IN_DOUBT] = {
 		.name = "clock_in_doubt",
 		.severity = SEVERITY_WARNING,

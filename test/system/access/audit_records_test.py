@@ -354,6 +354,8 @@ route("POST /v1/offsite/sync", lambda t: service("offsite sync", body={}))
 route("DELETE /v1/offsite/content/{cid}", of_new_cid(lambda cid: service(f"offsite rm {cid}", cid)))
 route("POST /v1/clock/confirm", lambda t: service("clock confirm", body={}))
 route("POST /v1/store/restored", lambda t: service("mark-restored"))
+# The refused call needs a service that the route above has not closed.
+route("POST /v1/store/open", lambda t: t.p.cli("store", "open") and service("open"))
 route("POST /v1/billing/reconcile", lambda t: service("invoice reconcile", refused_owner="acme"))
 RESUME = {"force": True, "last_serial": 100}
 route("POST /v1/billing/resume", lambda t: service("billing resume", body=RESUME, refused_owner="acme"))

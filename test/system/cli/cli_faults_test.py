@@ -782,6 +782,12 @@ class Recovery(Faults):
         yield ["--yes", "--last-serial", "0"]
         until(lambda: not self.waiting(), "nothing waits")
 
+    @case("store open")
+    def store_open(self):
+        self.restore()
+        yield []
+        self.assertNotIn("closed", self.get("/v1/status"))
+
     @case("invoice reconcile")
     def invoice_reconcile(self):
         self.restore()

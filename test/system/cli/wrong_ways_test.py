@@ -328,7 +328,7 @@ class Orders(Case):
         self.run_it("store", "restore", copy, "--data", elsewhere.dir)
         self.addCleanup(lambda: end_process(elsewhere.process))
         p.stop()
-        elsewhere.start()
+        elsewhere.start().cli("store", "open")
         self.assertEqual([x["id"] for x in elsewhere.ask("GET", "/v1/pins", key=alice).json["pins"]], [pin])
 
     def test_lines_may_come_as_slowly_as_somebody_makes_them(self):

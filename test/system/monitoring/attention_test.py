@@ -195,6 +195,11 @@ class Service(Installation):
         yield "It was restored at"
         self.as_printed("y\n")
 
+    def service_closed(self):
+        self.serve().cli("store", "mark-restored", "--data", str(self.p.dir))
+        yield "only admins are admitted"
+        self.as_printed()
+
     def billing_paused(self):
         p = self.serve()
         p.cli("price", "set", "default", "--currency", "USD", "--rate", "1")

@@ -120,7 +120,7 @@ class Operations(WithNodes):
             self.assertRegex(log, rf'level=info.* order="?{order}')
         self.assertNotIn(rotated, log)
         restored = p.cli("store", "restore", str(self.dir / "backup"), "--data", str(self.dir / "restored"))
-        self.assertRegex(restored.stderr, "revoked .* work again")
+        self.assertIn("The service is closed", restored.stderr)
 
     def test_all_owners_are_listed_without_a_filter(self):
         p = self.serve(0)

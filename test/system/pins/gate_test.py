@@ -221,7 +221,8 @@ def migrate(c):
 # These can write to the store, but they leave tenants' pins alone.
 OTHER_WRITES = {"POST /v1/migration/peers", "POST /v1/migration/accounts", "POST /v1/migration/finish"}
 OTHER_WRITES |= {"POST /v1/migration/source", "POST /v1/migration/rows"}
-OTHER_WRITES |= {"POST /v1/store/restored", "POST /v1/clock/confirm", "POST /v1/pins/{id}/verify"}
+OTHER_WRITES |= {"POST /v1/store/restored", "POST /v1/store/open", "POST /v1/clock/confirm"}
+OTHER_WRITES |= {"POST /v1/pins/{id}/verify"}
 OTHER_WRITES |= {"POST /v1/offsite/sync", "DELETE /v1/offsite/content/{cid}"}
 OTHER_WRITES |= {"GET /v1/add/settings", "POST /v1/follows/{name}/check", "POST /v1/upload-links"}
 READING_RPCS = {"pinfold.v1.Pins/Get", "pinfold.v1.Pins/List", "pinfold.v1.Pins/Watch"}

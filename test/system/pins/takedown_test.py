@@ -338,13 +338,13 @@ class Restore(WithNodes):
         p.start()
         self.assertTrue(rows(p, "deny", "ls") == denied)
         self.assertIn("the backup lacked: 1001", told)
-        self.assertNotIn("warning: Deny", told)
+        self.assertNotIn("The service is closed", told)
         self.assertEqual(servers.ask(gateway, "GET", f"/ipfs/{cid}").status, 410)
         until(lambda: p.status(pin) == "failed", "the pin that came back is refused")
         self.assertFalse(self.nodes[0].pins())
         until(lambda: "nodes_lost_pins" not in p.cli("status").stdout, "no repair is announced")
 
-    def test_without_a_readable_old_store_the_restore_and_resume_warn(self):
+    def test_without_a_readable_old_store_the_service_is_closed(self):
         p = self.start()
         back_up(p)
         p.stop()
@@ -354,9 +354,8 @@ class Restore(WithNodes):
         shutil.rmtree(p.dir / "store")
         missing = self.replace_store().stderr
         p.start()
-        for told in (damaged, missing, p.cli("resume", code=1).stderr):
-            self.assertIn("warning: Deny entries", told)
-            self.assertIn("warning: Gateway opt-outs", told)
+        for told in (damaged, missing, p.cli("resume", code=1).stdout):
+            self.assertIn("The service is closed", told)
 
 
 class Entries(WithNodes):

@@ -10,5 +10,6 @@ system_tests += {
   'lost_found': {'run': [files('lost_found_test.py'), 'Rollback', 'Restore'], 'suites': ['more']},
   'lost_found_uploads': {'run': [files('lost_found_test.py'), 'Uploads'], 'suites': ['once']},
   'restore': {'run': [files('restore_test.py'), 'Workers', 'Billing'], 'suites': ['more']},
+  'restore_access': {'run': [files('restore_access_test.py')], 'suites': ['once']},
   'wrong_clock': {'run': [files('wrong_clock_test.py')], 'suites': ['more']},
 }

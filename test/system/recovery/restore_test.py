@@ -65,6 +65,8 @@ class Workers(WithWorkers):
         shutil.rmtree(p.dir / "store")
         (self.home / "image").rename(p.dir / "store")
         p.start()
+        until(lambda: "restored" in p.ask("GET", "/v1/status").json, "restore mode has started")
+        self.assertEqual(p.ask("GET", "/v1/pins", key=p.owner_key("acme")).status, 200, "nobody is locked out")
         self.assert_kept_until_released(kubo, old, new)
 
     def test_a_worker_does_not_keep_a_number_that_now_belongs_to_another_node(self):

@@ -250,14 +250,20 @@ static bool serve_target(struct serving *s, struct err *err)
 	static const struct relay_ops ops = { begin, refuse, read_piece, close_forward };
 	struct published_version version = { 0 };
 	struct arena *mem = s->req->mem;
-	bool denied = false;
+	bool denied = false, is_closed;
 	const char *label;
 
 	s->format = gateway_format_of(s->req);
 	if (is_probe(s))
 		return serving_probe(s);
-	if (!find_root(s, &version, err))
+	if (!find_root(s, &version, err) ||
+	    !closed_watch_read(s->api->options.closed, s->api->options.store, &is_closed, err))
 		return false;
+	if (is_closed && !version.is_site) {
+		availability_fail(&s->counted);
+		return serving_text(s, 503,
+				    "The gateway cannot answer now: " CLOSED_AFTER_RESTORE ".");
+	}
 	if (version.is_denied)
 		return serving_gone(s);
 	if (s->root.len == 0)

@@ -80,9 +80,11 @@ bool v1_status(struct call *c, struct err *err)
 	struct store_counters counters;
 	struct peer_row *peers;
 	struct holds holds;
+	bool is_closed;
 	size_t n;
 
-	if (!v1_read_holds(c, &holds, err) || !store_recent_peers(store, c->mem, &peers, &n, err))
+	if (!v1_read_holds(c, &holds, err) || !store_recent_peers(store, c->mem, &peers, &n, err) ||
+	    !closed_watch_read(c->api->options.closed, store, &is_closed, err))
 		return false;
 	store_counters(store, &counters);
 	json_begin_object(&w);
@@ -96,6 +98,8 @@ bool v1_status(struct call *c, struct err *err)
 	json_key_cstr(&w, "attention_url", "/v1/attention");
 	if (holds.restored_at > 0)
 		json_key_time(&w, "restored", holds.restored_at);
+	if (is_closed)
+		json_key_bool(&w, "closed", true);
 	if (call_is_operator(c)) {
 		v1_write_down(c, &w, peers, n);
 		write_servers(c, &w);

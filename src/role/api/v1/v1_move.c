@@ -92,6 +92,12 @@ bool v1_migration_source(struct call *c, struct err *err)
 	    !move_begin(docs, &(struct move_source){ body.source, (uint64_t)body.history },
 			body.write, &move, err))
 		return err->code == ERR_INVALID && reply_error(c, API_CONFLICT, err->text);
+	if (body.write && body.restored &&
+	    move.whole) { /* a merge must not lock out those who are here */
+		if (!restored_close(docs->store, err))
+			return false;
+		closed_watch_raise(c->api->options.closed);
+	}
 	json_begin_object(&w);
 	json_key_bool(&w, "whole", move.whole);
 	json_key_u64(&w, "stage", move.stage);

@@ -58,9 +58,18 @@ size_t v1_write_outstanding(struct json_writer *w, const struct holds *holds,
 
 bool v1_mark_restored(struct call *c, struct err *err)
 {
-	if (!recovery_mark_restored(DOCS(c), 0, err))
+	if (!recovery_mark_and_close(DOCS(c), err))
 		return false;
+	closed_watch_raise(c->api->options.closed);
 	order_log(c, "mark-restored", "", "", "");
+	return reply_new(c, json_object());
+}
+
+bool v1_open_store(struct call *c, struct err *err)
+{
+	if (!restored_open(c->api->options.store, err))
+		return false;
+	order_log(c, "open", "", "", "");
 	return reply_new(c, json_object());
 }
 
