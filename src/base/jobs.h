@@ -24,6 +24,7 @@
 #define JOB_COLLECTION           "garbage collection"
 #define JOB_INVENTORY            "inventory check"
 #define JOB_DROP                 "deletion of corrupt blocks"
+#define JOB_DENIED_BLOCK         "removal of a denied block"
 #define JOB_UNPIN                "unpin"
 #define JOB_RELAY                "relay of a copy"
 #define JOB_OFFSITE              "off-site copy"

@@ -7,6 +7,7 @@ content = declare_dependency(
     'car_screen.c',
     'dag_lookup.c',
     'dag_path.c',
+    'denied_blocks.c',
     'download.c',
     'download_car.c',
     'download_entries.c',

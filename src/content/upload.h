@@ -24,6 +24,7 @@
  */
 #pragma once
 
+#include "content/denied_blocks.h"
 #include "content/import_settings.h"
 #include "content/memo.h"
 #include "content/push.h"
@@ -89,6 +90,7 @@ struct upload_request { /* what it points to outlives the upload */
 	struct pins *pins;
 	struct node_pool *pool;
 	const struct upload_shared *shared;
+	struct denied_blocks *denied_blocks; /* may be NULL */
 	uint64_t max_bytes, keep_free_bytes;
 
 	struct pins_call call;

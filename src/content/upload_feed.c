@@ -2,9 +2,11 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "base/log.h"
 #include "content/root_pin.h"
 #include "content/upload_steps.h"
 #include "interop/car_blocks.h"
+#include "service/deny.h"
 
 #define PUSH_BYTES ((size_t)128 << 10)
 /* Kubo's own pin would have no name, and so be foreign. */
@@ -96,15 +98,31 @@ static void take_entry(struct upload *u, const struct cid *cid, struct upload_en
 	u->n_top_level += top_level;
 }
 
+/* Kubo has stored the block before it names it.  That also holds for the entries after a refusal. */
+static void discard_if_denied(struct upload *u, const struct cid *cid)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct deny *entry;
+	struct err err;
+
+	if (!deny_find(pins_options_of(u->request.pins)->store, cid, mem, &entry, &err) ||
+	    (entry && !denied_blocks_add(u->request.denied_blocks,
+					 targets_next(&u->targets, NULL)->loan.peer_no, cid, &err)))
+		log_err(LOG_WARN, &err, "cannot record a denied block, so it stays on its node");
+}
+
 static void take_kubo_entry(void *ctx, const json_t *object)
 {
 	struct upload *u = ctx;
 	struct upload_entry entry;
 	struct cid cid;
 
-	if (u->fault.code == ERR_NONE && read_entry(u->request.options.kind, object, &entry) &&
-	    cid_parse(entry.cid, &cid, NULL, &u->fault))
-		take_entry(u, &cid, entry);
+	if (u->fault.code != ERR_NONE || !read_entry(u->request.options.kind, object, &entry) ||
+	    !cid_parse(entry.cid, &cid, NULL, &u->fault))
+		return;
+	take_entry(u, &cid, entry);
+	if (!upload_is_running(u) && !upload_stores_nothing(u))
+		discard_if_denied(u, &cid);
 }
 
 static void take_built_entry(void *ctx, struct slice path, const struct built *built)

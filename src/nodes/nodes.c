@@ -130,6 +130,8 @@ bool node_command_allowed(const char *command)
 		"refs?offline=true&",
 		"resolve?",
 		"swarm/connect?",
+		NODE_STAT_MFS,
+		NODE_REMOVE_BLOCK,
 		/* to follow and publish names */
 		"name/inspect?",
 		"name/put?",

@@ -97,8 +97,13 @@ bool node_call_send(struct node_call *call, struct slice body, bool last,
 bool node_ask(struct node_link *link, const char *command, int64_t idle_us, kubo_object_fn *each,
 	      void *ctx, struct err *err) MUST_CHECK;
 
-/* True for the commands that a server may run on a node.  None of them removes content or changes
- * the node's configuration, and only the probes of kubo/probes.h read parts of that.  A remote worker checks this again.  Pure. */
+/* The commands of content/denied_blocks.h.  A CID follows the second. */
+#define NODE_STAT_MFS     "files/stat?offline=true&hash=true&arg=/&"
+#define NODE_REMOVE_BLOCK "block/rm?offline=true&arg="
+
+/* True for the commands that a server may run on a node.  None of them unpins or changes the node's
+ * configuration, and only the probes of kubo/probes.h read parts of that.  Only NODE_REMOVE_BLOCK deletes
+ * anything.  A remote worker checks this again.  Pure. */
 bool node_command_allowed(const char *command);
 
 /* True for those of them that read content for a client, over a link of NODE_SERVE.  Pure. */

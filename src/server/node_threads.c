@@ -1,13 +1,14 @@
 #include "server/node_threads.h"
 
 #include "base/alloc.h"
+#include "content/denied_blocks.h"
 #include "role/checker/checker.h"
 #include "server/process.h"
 
 struct node_threads {
 	atomic_bool stopping;
 	struct checker *checker;
-	struct role_thread *checking;
+	struct role_thread *checking, *removing;
 };
 
 struct checkup_policy node_threads_policy(const struct config *c)
@@ -37,6 +38,12 @@ bool node_threads_start(struct server *s, struct node_threads **out, struct err 
 		&(struct role_thread_options){
 			.name = "checker", .role = t->checker, .step = check, .clock = &s->clock },
 		&t->checking, err);
+	ok = ok && role_thread_start(&(struct role_thread_options){ .name = "denied blocks",
+								    .role = s->denied_blocks,
+								    .step = denied_blocks_step,
+								    .knock = denied_blocks_knock,
+								    .clock = &s->clock },
+				     &t->removing, err);
 	if (!ok) {
 		node_threads_free(t);
 		return false;
@@ -51,6 +58,7 @@ void node_threads_free(struct node_threads *t)
 		return;
 	atomic_store(&t->stopping, true);
 	role_thread_stop(t->checking);
+	role_thread_stop(t->removing);
 	checker_free(t->checker);
 	xfree(t);
 }

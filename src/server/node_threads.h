@@ -1,4 +1,4 @@
-/* node_threads.h -- runs the role that checks the setup of nodes. */
+/* node_threads.h -- runs the roles that check the setup of nodes, and remove denied blocks from them. */
 #pragma once
 
 #include "nodes/checkup.h"

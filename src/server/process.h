@@ -35,6 +35,7 @@ struct server {
 	struct cluster_store *cluster_store; /* that `store` is of; NULL: a store of our own */
 	struct timekeeper *timekeeper;
 	struct closed_watch closed;
+	struct denied_blocks *denied_blocks;
 	struct bus *bus;
 	struct policies policies;
 	unsigned n_lanes;                     /* of the planner, and of the reconciler */

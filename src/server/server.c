@@ -16,6 +16,7 @@
 #include "config/config_gateway.h"
 #include "config/config_nats.h"
 #include "config/scylla_hosts.h"
+#include "content/denied_blocks.h"
 #include "nodes/local.h"
 #include "nodes/pool.h"
 #include "remote/hub/remote_nodes.h"
@@ -510,6 +511,9 @@ static void make_api(struct server *s, const struct gateway_gaps *gateway_gaps)
 			    .system = system_view_read }
 	};
 	nodes_offer(s, &api);
+	s->denied_blocks = denied_blocks_new(
+		(struct documents){ .store = s->store, .clock = &s->clock }, s->nodes);
+	api.denied_blocks = s->denied_blocks;
 	summaries_offer(&api.orders);
 	attention_offer(s, &bounds, &api);
 	s->api = api_new(&api);
@@ -762,6 +766,7 @@ void server_free(struct server *s)
 	ttl_free(s->ttl);
 	held_back_free(s->held_back);
 	unplaced_free(s->unplaced);
+	denied_blocks_free(s->denied_blocks);
 	leftovers_free(s->leftovers);
 	reconciler_free(s->reconciler);
 	node_views_free(s->node_views);

@@ -252,6 +252,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.migration = DOC_MIGRATE_LOCAL,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
+	[DOCUMENT_DENIED_BLOCK] = {
+		.name = "denied_block",
+		.purpose = "A denied block that a refused upload has left on a node, until it is removed.",
+		.scope = "`all`",
+		.key = "the peer number, a space and the CID",
+		.fields = doc_no_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
 	[DOCUMENT_OTHER_STORE] = {
 		.name = "other_store",
 		.purpose = "An operator has acknowledged that the nodes have pins of another store.",

@@ -30,7 +30,7 @@ TABLE = (
 DELAYED_ITEMS = frozenset({"invoices_failing", "pins_unplaced"})
 
 # No probe can leave these kinds in a store: each lasts only while one order, repair or process is under way.
-TRANSIENT_KINDS = ("failing_jobs", "offsite_order", "recount", "reconciliation", "worker_refusal")
+TRANSIENT_KINDS = ("denied_block", "failing_jobs", "offsite_order", "recount", "reconciliation", "worker_refusal")
 # Only the move writes these kinds, and the probes of the links and of the off-site copy then depend on them.
 KINDS_OF_THE_MOVE = ("link_key", "offsite_folder")
 # Only a merge into a store that is in use writes these kinds.  system/migrate_placement covers them.

@@ -81,7 +81,7 @@ BELOW = {  # folder: what it may include besides itself
     "config": f"{VALUES} auth billing json net kubo cql store store/scylla bus/nats",
     "server/runtime": "base",
     "server/scylla": ASSEMBLED,
-    "server": SERVER,
+    "server": f"{SERVER} content",
     "lib": SERVER,
     "cli/load": VALUES,
     "cli": SERVER,

@@ -131,12 +131,13 @@ struct api_options { /* what they point to outlives the api */
 				    does; 0: 500 ms */
 	struct metrics *metrics; /* answers are counted in it; what /metrics shows */
 	struct slo_tracker *slo; /* for /v1/slo; may be NULL */
-	struct peer_watch *peer_watch;     /* may be NULL */
-	struct reservations *reservations; /* may be NULL */
-	const struct readiness *readiness; /* may be NULL */
-	struct closed_watch *closed;       /* may be NULL */
-	struct tracer *tracer;             /* may be NULL */
-	struct events *events;             /* for /v1/events; may be NULL */
+	struct peer_watch *peer_watch;       /* may be NULL */
+	struct reservations *reservations;   /* may be NULL */
+	const struct readiness *readiness;   /* may be NULL */
+	struct closed_watch *closed;         /* may be NULL */
+	struct denied_blocks *denied_blocks; /* may be NULL */
+	struct tracer *tracer;               /* may be NULL */
+	struct events *events;               /* for /v1/events; may be NULL */
 
 	struct objects_options
 		offsite; /* its `url` is NULL or empty if there is no off-site copy */

@@ -228,6 +228,7 @@ static struct upload_request request_of(struct call *c, const struct upload_opti
 		.pins = c->api->options.pins,
 		.pool = c->api->node_pool,
 		.shared = c->api->upload_shared,
+		.denied_blocks = c->api->options.denied_blocks,
 		.max_bytes = c->api->options.max_upload,
 		.keep_free_bytes = c->api->options.keep_free_bytes,
 		.call = call,

@@ -55,6 +55,14 @@ static const char *remedy_for_unpin(const struct job_failure *f, struct arena *m
 		f->peer);
 }
 
+static const char *remedy_for_denied_block(const struct job_failure *f, struct arena *mem)
+{
+	return arena_printf(mem,
+			    "The node offers that block to the IPFS network. Remove the cause, or "
+			    "run `pinfold node gc %" PRIu32 " --wait`.",
+			    f->peer);
+}
+
 static const char *remedy_for_store(const struct job_failure *f UNUSED, struct arena *mem UNUSED)
 {
 	return "Run `pinfold store check`.";
@@ -92,6 +100,10 @@ static const struct job_item {
 	  .code = ATTENTION_NODE_JOBS_FAILING,
 	  .type = SUBJECT_NODE,
 	  .remedy = remedy_for_check },
+	{ .job = JOB_DENIED_BLOCK,
+	  .code = ATTENTION_NODE_JOBS_FAILING,
+	  .type = SUBJECT_NODE,
+	  .remedy = remedy_for_denied_block },
 	{ .job = JOB_UNPIN,
 	  .code = ATTENTION_COPIES_STUCK,
 	  .type = SUBJECT_COPY,

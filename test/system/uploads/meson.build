@@ -3,6 +3,7 @@ system_tests += {
   'builder_forms': {'run': [files('builder_test.py'), 'Forms'], 'suites': ['once']},
   'builder_limits': {'run': [files('builder_test.py'), 'Boundaries', 'Fallbacks'], 'suites': ['once', 'more']},
   'builder_seeded': {'run': [files('builder_test.py'), 'Seeded'], 'suites': ['once', 'full']},
+  'denied_blocks': {'run': [files('denied_blocks_test.py'), 'Removal', 'Refused'], 'suites': ['once']},
   'new_version': {'run': [files('new_version_test.py'), 'NewVersion']},
   'new_version_cluster': {'run': [files('new_version_test.py'), 'OnCluster'], 'suites': ['once', 'more']},
   'new_version_limits': {'run': [files('new_version_test.py'), 'Limits', 'Transfers'], 'suites': ['more']},
