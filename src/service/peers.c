@@ -17,6 +17,7 @@ struct sighting {
 	int64_t noticed_at; /* mono; when the row first told this */
 	bool live;          /* it changed under our eyes: it was true when it was noticed */
 	bool away;          /* it was not up when the peers were last loaded */
+	int64_t outage_us;  /* how much of its silence fell into outages */
 };
 
 struct peer_watch {
@@ -29,6 +30,7 @@ struct peer_watch {
 	int64_t untold_at; /* mono; when a report last could not be written; 0 = the last one was */
 	int64_t worked_at; /* mono; when the embedded worker last began a step; 0 = never */
 	uint64_t returns;  /* see struct peers */
+	bool in_outage;    /* most peers were silent when the peers were last loaded */
 	_Atomic uint64_t changes; /* see peer_watch_changes() */
 };
 
@@ -122,6 +124,8 @@ void peer_watch_see(struct peer_watch *watch, const struct peer_row *rows, size_
 		at[i] = *before;
 		if (unwatched > 0)
 			at[i].noticed_at += unwatched;
+		if (watch->in_outage)
+			at[i].outage_us += now - watch->looked_at - (unwatched > 0 ? unwatched : 0);
 	}
 	xfree(watch->at);
 	watch->at = at;
@@ -225,8 +229,6 @@ static bool spare_during_outage(const struct documents *docs, struct peers *peer
 	const int64_t since_us = clock_wall_us(docs->clock) - OUTAGE_MAX_US;
 	bool asked = false, doubted = false;
 
-	if (!most_are_silent(peers))
-		return true;
 	for (size_t i = 0; i < peers->n; i++) {
 		const bool over = peers->rows[i].last_seen < since_us;
 
@@ -239,6 +241,25 @@ static bool spare_during_outage(const struct documents *docs, struct peers *peer
 			peers->at[i].health = HEALTH_DOWN;
 	}
 	return true;
+}
+
+/* Workers return from an outage one by one, so the time of an outage does not use up a peer's grace. */
+static void spare_after_outage(struct peer_watch *watch, struct peers *peers)
+{
+	const int64_t now = clock_mono_us(watch->clock);
+
+	pthread_mutex_lock(&watch->lock);
+	for (size_t i = 0; i < peers->n; i++) {
+		struct place_peer *peer = &peers->at[i];
+		const struct sighting *seen = find_sighting(watch, peer->peer_no);
+
+		if (peer->health != HEALTH_DEAD || peer->unreachable || !seen)
+			continue;
+		if (peer_health(seen->noticed_at + seen->outage_us, now, &watch->policy) !=
+		    HEALTH_DEAD)
+			peer->health = HEALTH_DOWN;
+	}
+	pthread_mutex_unlock(&watch->lock);
 }
 
 /* The node of a refused worker is silent by no fault of its own.  Its grace begins when that worker
@@ -316,8 +337,14 @@ static bool complete_all(struct store *store, struct peer_watch *watch, struct p
 			 struct err *err)
 {
 	const struct documents docs = { .store = store, .clock = watch->clock };
+	const bool in_outage = watch->policy.spares_majority && most_are_silent(all);
 
-	if (watch->policy.spares_majority && !spare_during_outage(&docs, all, err))
+	pthread_mutex_lock(&watch->lock);
+	watch->in_outage = in_outage;
+	pthread_mutex_unlock(&watch->lock);
+	if (!in_outage)
+		spare_after_outage(watch, all);
+	else if (!spare_during_outage(&docs, all, err))
 		return false;
 	if (!spare_refused(&docs, &watch->policy, all, err))
 		return false;

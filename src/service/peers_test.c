@@ -220,6 +220,60 @@ static void a_clock_in_doubt_does_not_end_that_day(void **state)
 	assert_int_equal(look(w), HEALTH_DOWN);
 }
 
+/* The health of the first of three peers, after `us` in which only the last `n_answering` report. */
+static enum peer_health first_of_three(struct world *w, unsigned n_answering, int64_t us)
+{
+	static const char *const ids[] = { "12D3KooWpeer", "12D3KooWsecond", "12D3KooWthird" };
+	struct peers peers = { 0 };
+	struct err err;
+
+	for (const int64_t end = w->s.now + us; w->s.now < end; pass(w, 10 * US_PER_S)) {
+		for (size_t i = ARRAY_LEN(ids) - n_answering; i < ARRAY_LEN(ids); i++) {
+			assert_true(
+				store_peer_no(w->s.store, slice_str(ids[i]), &w->peer_no, &err));
+			answer(w);
+		}
+		assert_true(peers_load(w->s.store, w->watch, w->s.mem, &peers, &err));
+	}
+	assert_int_equal(peers.n, 3);
+	return peers.at[0].health;
+}
+
+static void start_three(struct world *w)
+{
+	struct health_policy sparing = policy;
+
+	sparing.spares_majority = true;
+	peer_watch_free(w->watch);
+	w->watch = peer_watch_new(&sparing, &w->s.clock);
+	assert_int_equal(first_of_three(w, 3, US_PER_MIN), HEALTH_UP);
+}
+
+static void the_last_peer_to_return_from_an_outage_has_its_grace(void **state)
+{
+	static const int64_t outages[] = { US_PER_H, US_PER_DAY - US_PER_MIN, 2 * US_PER_DAY };
+	struct world *w = *state;
+
+	for (size_t i = 0; i < ARRAY_LEN(outages); i++) {
+		start_three(w);
+		first_of_three(w, 0, outages[i]);
+		assert_int_equal(first_of_three(w, 2, 11 * US_PER_MIN), HEALTH_DOWN);
+		assert_int_equal(first_of_three(w, 2, US_PER_MIN), HEALTH_DEAD);
+	}
+}
+
+static void repeated_short_outages_do_not_keep_a_dead_peer(void **state)
+{
+	struct world *w = *state;
+
+	start_three(w);
+	for (int i = 0; i < 4; i++) {
+		first_of_three(w, 2, 4 * US_PER_MIN);
+		first_of_three(w, 1, US_PER_MIN);
+	}
+	assert_int_equal(first_of_three(w, 2, US_PER_MIN), HEALTH_DEAD);
+}
+
 static void refuse_for(struct world *w, const char *credential, int64_t us)
 {
 	const struct documents docs = { .store = w->s.store, .clock = &w->s.clock };
@@ -260,6 +314,8 @@ int main(void)
 		T(what_changed_while_nobody_looked_may_be_old),
 		T(a_silent_majority_is_spared_for_a_day_even_across_a_restart),
 		T(a_clock_in_doubt_does_not_end_that_day),
+		T(the_last_peer_to_return_from_an_outage_has_its_grace),
+		T(repeated_short_outages_do_not_keep_a_dead_peer),
 		T(the_grace_of_a_node_begins_when_its_refused_worker_stops),
 	};
 	return cmocka_run_group_tests_name("role/peers", tests, NULL, NULL);
