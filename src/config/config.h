@@ -62,6 +62,7 @@ struct config_scylla { /* named as users of ipfs-cluster's state in ScyllaDB kno
 	bool tls_enabled, tls_insecure_skip_verify;
 	const char *tls_server_name, *tls_ca_file, *tls_cert_file, *tls_key_file;
 	int64_t stripe_pins;
+	bool accept_lost_writes;
 	bool password_without_tls, shard_aware, metrics_enabled, tracing_enabled;
 	struct texts without; /* names for cql_without_set() */
 	int64_t num_conns, timeout_us, connect_timeout_us, lease_us, slow_us;

@@ -294,6 +294,9 @@ const struct option_row option_rows[] = {
 	    .check = check_replication,
 	    .help = "Replication map for a new keyspace. The default is lowered on a cluster of "
 		    "fewer than three nodes."),
+	ROW("store.scylla.accept_lost_writes", BOOL, store.scylla.accept_lost_writes, "false",
+	    .help = "Use a database that acknowledges writes before they are on disk. A crash of "
+		    "its nodes then loses up to 10 s of acknowledged pins."),
 	INT("store.scylla.stripe_pins", store.scylla.stripe_pins, "16777216", "1", "1000000000000",
 	    "Number of an owner's pins that are stored in one token range of the database. A "
 	    "larger owner is spread over more ranges, up to 256, and each of its listings reads "

@@ -65,6 +65,7 @@ static bool connect_store(struct pinfold_state *s, struct err *err)
 		.keyspace = db->keyspace,
 		.replication = db->replication,
 		.create = true,
+		.accepts_lost_writes = db->accept_lost_writes,
 		.stripe_pins = (uint64_t)db->stripe_pins,
 		.cql = cluster_cql(&s->config),
 		.serial = cluster_serial(&s->config),

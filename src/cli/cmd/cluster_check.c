@@ -14,6 +14,7 @@
 #include "store/scylla/advice.h"
 #include "store/scylla/grants.h"
 #include "store/scylla/keyspace.h"
+#include "store/scylla/preflight.h"
 #include "store/scylla/statements.h"
 #include "store/scylla/store_scylla.h"
 #include "store/scylla/tombstones.h"
@@ -252,6 +253,8 @@ static enum check_result check_durability(struct checking *c, struct err *err)
 	if (!cql_open(&options, &db, err))
 		return CHECK_FAILED;
 	wait_until(c, db, nodes_are_up);
+	if (!c->config->store.scylla.accept_lost_writes && !preflight_durability(db, err))
+		return CHECK_FAILED;
 	found = advice_on_durability(db, c->mem);
 
 	const struct advice all[] = { found.unsafe, found.unchecked, found.down };
@@ -296,6 +299,7 @@ static enum check_result check_tables(struct checking *c, struct err *err)
 	struct store_scylla_options options = store_options(c);
 
 	options.create = true;
+	options.accepts_lost_writes = true; /* durability has a check of its own */
 	if (!store_scylla_open(&options, &c->store, err) || !may_read_schemas(c, err))
 		return CHECK_FAILED;
 	c->told = arena_printf(c->mem, "created %d tables, and all nodes agree on the schema",
@@ -897,7 +901,8 @@ static const struct check {
 	{ "shards", check_shards, false,
 	  "Allow this machine to reach port 19042 (TLS: 19142) of each node without NAT. Otherwise "
 	  "the store works, but more slowly." },
-	{ "durability", check_durability, false, NULL },
+	{ "durability", check_durability, false,
+	  "A server refuses to create or upgrade a keyspace on this database." },
 	{ "cluster name", check_name, false, NULL },
 	{ "tables", check_tables, false,
 	  "Check that store.scylla.replication names existing data centres and no more replicas "

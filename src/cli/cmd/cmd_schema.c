@@ -11,6 +11,7 @@
 #include "store/scylla/advice.h"
 #include "store/scylla/grants.h"
 #include "store/scylla/loading.h"
+#include "store/scylla/preflight.h"
 #include "store/scylla/tables.h"
 #include "store/scylla/tombstone_gc.h"
 #include "store/scylla/upgrade.h"
@@ -104,6 +105,17 @@ static bool adjust_tombstone_gc(struct cql *db, const char *keyspace, struct err
 	return true;
 }
 
+static bool may_create(struct cql *db, const struct config_scylla *c, struct err *err)
+{
+	const struct preflight plan = { .keyspace = c->keyspace,
+					.replication = c->replication,
+					.hosts = c->hosts.items,
+					.n_hosts = c->hosts.n,
+					.accepts_lost_writes = c->accept_lost_writes };
+
+	return preflight_creation(db, &plan, err);
+}
+
 enum exit_code cmd_schema_apply(struct invocation *in)
 {
 	CLEANUP(cql_close) struct cql *db = NULL;
@@ -115,7 +127,8 @@ enum exit_code cmd_schema_apply(struct invocation *in)
 
 	if (code)
 		return code;
-	if (!(for_restore ? tables_apply_locked : tables_apply)(db, c->keyspace, c->replication,
+	if (!may_create(db, c, &err) ||
+	    !(for_restore ? tables_apply_locked : tables_apply)(db, c->keyspace, c->replication,
 								&err) ||
 	    !adjust_tombstone_gc(db, c->keyspace, &err))
 		return schema_failed(&err);
@@ -151,6 +164,7 @@ static bool upgrade(struct invocation *in, struct cql *db, const struct config *
 						 .lease_us = c->lease_us,
 						 .stripe_pins = (uint64_t)c->stripe_pins,
 						 .assume_stopped = is_given(in, "assume-stopped"),
+						 .accepts_lost_writes = c->accept_lost_writes,
 						 .progress = show_upgrade,
 						 .ctx = &bar };
 	bool ok;

@@ -429,7 +429,7 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 	},
 	[ATTENTION_DATABASE_NOT_DURABLE] = {
 		.name = "database_not_durable",
-		.severity = SEVERITY_WARNING,
+		.severity = SEVERITY_CRITICAL,
 		.one = "database node acknowledges writes before they are on disk.",
 		.many = "database nodes acknowledge writes before they are on disk.",
 		.command = "pinfold schema status",
@@ -439,6 +439,12 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 		.severity = SEVERITY_WARNING,
 		.one = "database node may acknowledge writes before they are on disk.",
 		.many = "database nodes may acknowledge writes before they are on disk.",
+		.command = "pinfold schema status",
+	},
+	[ATTENTION_DATABASE_FEW_REPLICAS] = {
+		.name = "database_few_replicas",
+		.severity = SEVERITY_WARNING,
+		.one = "The store does not survive the failure of one database node.",
 		.command = "pinfold schema status",
 	},
 	[ATTENTION_DATABASE_TOMBSTONE_GC] = {

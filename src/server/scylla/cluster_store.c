@@ -311,6 +311,7 @@ static bool open_store(struct cluster_store *c, struct rand *rand, struct err *e
 		.stripe_pins = (uint64_t)s->stripe_pins,
 		.lease_timeout_ms = lease_timeout_ms(c),
 		.create = c->use.create,
+		.accepts_lost_writes = s->accept_lost_writes,
 		.while_loading = c->use.restored,
 		.stop = stop_signal_pending,
 		.clock = c->clock,
@@ -360,8 +361,8 @@ static bool start(struct cluster_store *c, struct rand *rand, struct err *err)
 		return false;
 	if (!role_thread_start(&thread, &c->thread, err) || !start_probe(c, err))
 		return false;
-	return !c->use.serve || database_watch_start(c->backend, c->config->store.scylla.keyspace,
-						     c->clock, &c->database_watch, err);
+	return !c->use.serve || database_watch_start(c->backend, &c->config->store.scylla, c->clock,
+						     &c->database_watch, err);
 }
 
 bool cluster_store_open(const struct config *config, const struct cluster_use *use,

@@ -22,6 +22,7 @@
 struct database_watch {
 	const struct store_backend *backend;
 	const char *keyspace;
+	bool accepts_lost_writes;
 	struct clock *clock;
 	struct role_thread *thread;
 	atomic_bool has_tablets;
@@ -47,15 +48,19 @@ static bool step(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct database_watch *watch = ctx;
 	struct cql *db = store_scylla_session(watch->backend);
-	const struct durability durability = advice_on_durability(db, mem);
+	const struct durability durability = watch->accepts_lost_writes
+						     ? (struct durability){ 0 }
+						     : advice_on_durability(db, mem);
+	const struct advice replicas = advice_on_replicas(db, watch->keyspace, mem);
 	const struct advice gc = advice_on_tombstone_gc(db, watch->keyspace, mem);
-	const size_t warnings = durability.unsafe.count + durability.unchecked.count + gc.count;
+	const size_t warnings =
+		durability.unsafe.count + durability.unchecked.count + replicas.count + gc.count;
 	struct findings *found, *old;
 	bool has_tablets;
 
 	*due_us = clock_mono_us(watch->clock) + (warnings > 0 ? WARNED_US : USUAL_US);
 	/* An outage is reported elsewhere, and must not end the items. */
-	if (gc.level == ADVICE_UNKNOWN ||
+	if (gc.level == ADVICE_UNKNOWN || replicas.level == ADVICE_UNKNOWN ||
 	    !keyspace_has_tablets(db, watch->keyspace, &has_tablets, err)) {
 		*due_us = clock_mono_us(watch->clock) + WARNED_US;
 		return true;
@@ -64,6 +69,7 @@ static bool step(void *ctx, int64_t until_us UNUSED, int64_t *due_us, struct err
 	watch->has_tablets = has_tablets;
 	add(found, ATTENTION_DATABASE_NOT_DURABLE, durability.unsafe, mem);
 	add(found, ATTENTION_DATABASE_UNCHECKED, durability.unchecked, mem);
+	add(found, ATTENTION_DATABASE_FEW_REPLICAS, replicas, mem);
 	add(found, ATTENTION_DATABASE_TOMBSTONE_GC, gc, mem);
 	pthread_mutex_lock(&watch->lock);
 	old = watch->settings;
@@ -108,7 +114,7 @@ void database_watch_report(struct database_watch *watch, struct findings *found)
 	report_tombstones(watch, found);
 }
 
-bool database_watch_start(const struct store_backend *backend, const char *keyspace,
+bool database_watch_start(const struct store_backend *backend, const struct config_scylla *config,
 			  struct clock *clock, struct database_watch **out, struct err *err)
 {
 	struct database_watch *watch = xcalloc(1, sizeof(*watch));
@@ -117,7 +123,8 @@ bool database_watch_start(const struct store_backend *backend, const char *keysp
 	};
 
 	watch->backend = backend;
-	watch->keyspace = keyspace;
+	watch->keyspace = config->keyspace;
+	watch->accepts_lost_writes = config->accept_lost_writes;
 	watch->clock = clock;
 	watch->settings = findings_new();
 	pthread_mutex_init(&watch->lock, NULL);

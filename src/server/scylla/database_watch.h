@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/clock.h"
+#include "config/config.h"
 #include "cql/cql.h"
 #include "role/api/system_view.h"
 #include "role/attention/findings.h"
@@ -14,7 +15,7 @@
 struct database_watch;
 
 /* The arguments outlive the watch.  `backend` is that of store_scylla_open(). */
-bool database_watch_start(const struct store_backend *backend, const char *keyspace,
+bool database_watch_start(const struct store_backend *backend, const struct config_scylla *config,
 			  struct clock *clock, struct database_watch **out,
 			  struct err *err) MUST_CHECK;
 

@@ -4,6 +4,7 @@
 #include "cql/request.h"
 #include "cql/survey.h"
 #include "store/scylla/grants.h"
+#include "store/scylla/keyspace.h"
 #include "store/scylla/raw.h"
 #include "store/scylla/tombstone_gc.h"
 
@@ -60,16 +61,23 @@ static struct advice advise_unchecked(struct node_group group, const char *file,
 			     group.hosts, file, group.reason));
 }
 
-static struct advice advise_unsafe(struct node_group group, const char *file, struct arena *mem)
+const char *advice_sync_remedy(const struct cql *db)
+{
+	/* Cassandra does not start if it has both settings, and its stock file has the period. */
+	return cql_is_scylla(db) ? "set `commitlog_sync: batch` in scylla.yaml"
+				 : "set `commitlog_sync: batch` and remove `commitlog_sync_period` "
+				   "in cassandra.yaml";
+}
+
+static struct advice advise_unsafe(struct node_group group, const char *remedy, struct arena *mem)
 {
 	return advise(
 		group,
 		arena_printf(
 			mem,
 			"on %s, commitlog_sync is %s, so up to 10 s of acknowledged pins are "
-			"lost if their replicas crash together; set `commitlog_sync: batch` in "
-			"%s and restart each of these nodes",
-			group.hosts, group.reason, file));
+			"lost if their replicas crash together; %s and restart each of these nodes",
+			group.hosts, group.reason, remedy));
 }
 
 /* NULL if the node has not reported it, and answer->err then says why. */
@@ -111,7 +119,7 @@ struct durability advice_on_durability(struct cql *db, struct arena *mem)
 		else if (!strstr(mode, "batch") && !strstr(mode, "group")) /* ScyllaDB quotes it */
 			group_add(&unsafe, answer->host, mode, mem);
 	}
-	return (struct durability){ .unsafe = advise_unsafe(unsafe, file, mem),
+	return (struct durability){ .unsafe = advise_unsafe(unsafe, advice_sync_remedy(db), mem),
 				    .unchecked = advise_unchecked(unchecked, file, mem),
 				    .down = advise_unchecked(down, file, mem) };
 }
@@ -129,6 +137,31 @@ struct advice advice_on_cluster_name(struct cql *db, struct arena *mem)
 		"the database cluster has no name, so a node of another unnamed cluster at a "
 		"reused "
 		"address is not recognised; set cluster_name before a cluster's first start"
+	};
+}
+
+struct advice advice_on_replicas(struct cql *db, const char *keyspace, struct arena *mem)
+{
+	struct keyspace found;
+	unsigned nodes, replicas;
+	struct err err;
+
+	if (!keyspace_read(db, keyspace, mem, &found, &err) ||
+	    !keyspace_count_nodes(db, &nodes, &err))
+		return (struct advice){ .level = ADVICE_UNKNOWN,
+					.text = arena_printf(mem, "%s", err.text) };
+	replicas = keyspace_replicas(&found);
+	if (replicas == 0 || replicas >= KEYSPACE_REPLICAS || nodes < KEYSPACE_REPLICAS)
+		return (struct advice){ .level = ADVICE_FINE,
+					.text = "the replication fits the number of nodes" };
+	return (struct advice){
+		.level = ADVICE_WARNING,
+		.count = 1,
+		.text = arena_printf(
+			mem,
+			"keyspace %s has the replication factor %u on %u nodes; raise it to "
+			"%d as \"Adding nodes\" in docs/operating/scylladb.md describes",
+			keyspace, replicas, nodes, KEYSPACE_REPLICAS),
 	};
 }
 
@@ -176,6 +209,7 @@ void advice_log(struct cql *db, const char *keyspace)
 	const struct durability durability = advice_on_durability(db, mem);
 	const struct advice all[] = { durability.unsafe, durability.unchecked,
 				      advice_on_cluster_name(db, mem),
+				      advice_on_replicas(db, keyspace, mem),
 				      advice_on_tombstone_gc(db, keyspace, mem) };
 
 	for (size_t i = 0; i < ARRAY_LEN(all); i++)

@@ -28,8 +28,14 @@ struct durability {
 /* Asks each node that the session may use. */
 struct durability advice_on_durability(struct cql *db, struct arena *mem);
 
+/* What to change in the configuration of a node that is unsafe. */
+const char *advice_sync_remedy(const struct cql *db);
+
 /* Whether the cluster has a name by which the client can tell it from another. */
 struct advice advice_on_cluster_name(struct cql *db, struct arena *mem);
+
+/* Whether the keyspace has three replicas, if the cluster has the nodes for them. */
+struct advice advice_on_replicas(struct cql *db, const char *keyspace, struct arena *mem);
 
 /* Whether `tombstone_gc` fits the replication of the keyspace. */
 struct advice advice_on_tombstone_gc(struct cql *db, const char *keyspace, struct arena *mem);

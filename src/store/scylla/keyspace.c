@@ -7,10 +7,9 @@
 #include "cql/text.h"
 #include "store/scylla/raw.h"
 
-#define DEFAULT_REPLICAS 3
-
-static bool count_nodes(struct cql *db, struct arena *mem, unsigned *nodes, struct err *err)
+bool keyspace_count_nodes(struct cql *db, unsigned *nodes, struct err *err)
 {
+	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct cql_rows others;
 
 	if (!raw_run(db, (struct cql_call){ .consistency = CQL_ONE }, NULL, mem, &others, err,
@@ -51,17 +50,17 @@ bool keyspace_choose_replication(struct cql *db, const char *wanted, struct buf 
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	const char *why = why_no_tablets(read_features(db, mem), wanted);
-	unsigned nodes = DEFAULT_REPLICAS;
+	unsigned nodes = KEYSPACE_REPLICAS;
 
-	if (strcmp(wanted, KEYSPACE_REPLICATION) == 0 && !count_nodes(db, mem, &nodes, err))
+	if (strcmp(wanted, KEYSPACE_REPLICATION) == 0 && !keyspace_count_nodes(db, &nodes, err))
 		return false;
-	if (nodes < DEFAULT_REPLICAS) {
+	if (nodes < KEYSPACE_REPLICAS) {
 		buf_printf(out, "{'class': 'NetworkTopologyStrategy', 'replication_factor': %u}",
 			   nodes);
 		log_warn("the replication factor was lowered from %d to %u, the number of database "
 			 "nodes; after adding nodes, raise it as \"Adding nodes\" in "
 			 "docs/operating/scylladb.md describes",
-			 DEFAULT_REPLICAS, nodes);
+			 KEYSPACE_REPLICAS, nodes);
 	} else {
 		buf_add_str(out, wanted);
 	}
@@ -146,11 +145,18 @@ bool keyspace_text_has_tablets(const char *replication)
 	return clause && !(off && off < clause + strcspn(clause, "}"));
 }
 
+unsigned keyspace_replicas(const struct keyspace *keyspace)
+{
+	unsigned replicas = keyspace->replication.simple;
+
+	for (size_t i = 0; i < keyspace->replication.n_dcs; i++)
+		replicas += keyspace->replication.dcs[i].n;
+	return replicas;
+}
+
 bool keyspace_has_one_replica(const struct keyspace *keyspace)
 {
-	const struct cql_replication *r = &keyspace->replication;
-
-	return r->simple == 1 || (r->n_dcs == 1 && r->dcs[0].n == 1);
+	return keyspace_replicas(keyspace) == 1;
 }
 
 /* A number, or a list of racks. */

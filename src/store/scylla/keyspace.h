@@ -9,7 +9,11 @@
 
 /* The default of store.scylla.replication. */
 #define KEYSPACE_REPLICATION "{'class': 'NetworkTopologyStrategy', 'replication_factor': 3}"
+#define KEYSPACE_REPLICAS    3 /* of that default */
 #define KEYSPACE_NO_TABLETS  " AND tablets = {'enabled': false}"
+
+/* How many nodes have joined the cluster, including those that are down. */
+bool keyspace_count_nodes(struct cql *db, unsigned *nodes, struct err *err) MUST_CHECK;
 
 /* Appends `wanted`, adapted so that the store works on this cluster, and logs each change.  The
  * default replication factor is lowered to the number of nodes.  Tablets are turned off where
@@ -39,6 +43,9 @@ bool keyspace_takes_tablet_options(struct cql *db, const char *name, bool *out,
 
 /* Whether the text of store.scylla.replication ends with a clause that turns tablets on. */
 bool keyspace_text_has_tablets(const char *replication);
+
+/* The replicas of each row in all data centres together; 0 for an unknown strategy. */
+unsigned keyspace_replicas(const struct keyspace *keyspace);
 
 /* Whether each row of a keyspace has only one replica. */
 bool keyspace_has_one_replica(const struct keyspace *keyspace);

@@ -13,6 +13,7 @@ store_scylla = declare_dependency(
     'merge.c',
     'merged_writes.c',
     'notes.c',
+    'preflight.c',
     'quorum_probe.c',
     'raw.c',
     'reading.c',

@@ -12,6 +12,7 @@
 #include "store/scylla/loading.h"
 #include "store/scylla/log_stripes.h"
 #include "store/scylla/merged_writes.h"
+#include "store/scylla/preflight.h"
 #include "store/scylla/raw.h"
 #include "store/scylla/swap.h"
 #include "store/scylla/tables.h"
@@ -269,6 +270,20 @@ static bool attach(struct store_scylla *s, const struct store_scylla_options *op
 	return stripe_table_load(&s->stripe_table, err);
 }
 
+static bool create_tables(struct cql *db, const struct store_scylla_options *options,
+			  struct err *err)
+{
+	const struct preflight plan = { .keyspace = options->keyspace,
+					.replication = options->replication,
+					.hosts = options->cql.hosts,
+					.n_hosts = options->cql.n_hosts,
+					.accepts_lost_writes = options->accepts_lost_writes,
+					.stop = options->stop };
+
+	return preflight_creation(db, &plan, err) &&
+	       tables_make(db, options->keyspace, options->replication, options->stop, err);
+}
+
 bool store_scylla_open(const struct store_scylla_options *options, struct store_backend **out,
 		       struct err *err)
 {
@@ -289,9 +304,8 @@ bool store_scylla_open(const struct store_scylla_options *options, struct store_
 	for (unsigned i = 0; i < ADDING; i++)
 		pthread_mutex_init(&s->adding[i], NULL);
 	if (!cql_open(&options->cql, &s->db, err) ||
-	    !(options->create
-		      ? tables_make(s->db, s->keyspace, options->replication, options->stop, err)
-		      : tables_find(s->db, s->keyspace, err))) {
+	    !(options->create ? create_tables(s->db, options, err)
+			      : tables_find(s->db, s->keyspace, err))) {
 		scylla_close(&s->backend);
 		return grants_explain(err);
 	}

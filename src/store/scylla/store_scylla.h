@@ -28,6 +28,7 @@ struct store_scylla_options {
 	uint64_t stripe_pins;      /* an owner gets a stripe for this many pins; 0: STRIPE_PINS */
 	uint32_t lease_timeout_ms; /* of each statement on a lease; 0: as of others */
 	bool create;               /* keyspace and tables, if they are not there */
+	bool accepts_lost_writes;  /* see preflight.h */
 	bool while_loading;        /* despite the lock of loading.h */
 	bool (*stop)(void);        /* whether to give up making or awaiting them; may be NULL */
 	struct clock *clock;       /* dates writes without a version; outlives it */

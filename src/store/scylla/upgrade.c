@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "store/scylla/notes.h"
+#include "store/scylla/preflight.h"
 #include "store/scylla/raw.h"
 #include "store/scylla/stripe_table.h"
 #include "store/scylla/tables.h"
@@ -344,6 +345,8 @@ bool upgrade_keyspace(struct cql *db, const struct upgrade_options *options, str
 		return tables_stage(db, keyspace, version, err);
 	if (version < TABLES_OLDEST || version > tables_newest)
 		return tables_find(db, keyspace, err); /* which names the remedy */
+	if (!options->accepts_lost_writes && !preflight_durability(db, err))
+		return false;
 	if (version > TABLES_OLDEST)
 		return add_tables(db, options, version, err) &&
 		       tables_switch(db, keyspace, version, err);

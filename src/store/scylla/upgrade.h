@@ -32,6 +32,7 @@ struct upgrade_options {
 	int64_t lease_us;     /* of the `server` lease */
 	uint64_t stripe_pins; /* an owner gets a stripe for this many pins */
 	bool assume_stopped; /* ignore instance leases, which outlive a killed process by an hour */
+	bool accepts_lost_writes; /* see preflight.h */
 	void (*progress)(void *ctx, const struct upgrade_progress *progress);
 	void *ctx;
 };

@@ -20,10 +20,10 @@ class Cluster(servers.Story):
         cls.scylla = FakeScylla("--nodes", "3", "--replicas", "3", "--strict")
         cls.addClassCleanup(cls.scylla.stop)
 
-    def pinfold(self, name, keyspace, *kubos, lease="2s"):
+    def pinfold(self, name, keyspace, *kubos, lease="2s", hosts="127.0.0.1,127.0.0.2", **more):
         pinfold = servers.Pinfold(self.dir / self._testMethodName / name, [k.url for k in kubos], store="scylla",
-                                  scylla_hosts="127.0.0.1,127.0.0.2", scylla_port=str(self.scylla.port),
-                                  scylla_lease=lease, scylla_connect_timeout="1s", scylla_keyspace=keyspace)
+                                  scylla_hosts=hosts, scylla_port=str(self.scylla.port),
+                                  scylla_lease=lease, scylla_connect_timeout="1s", scylla_keyspace=keyspace, **more)
         self.addCleanup(pinfold.kill)
         return pinfold
 
@@ -479,13 +479,14 @@ class Cluster(servers.Story):
         self.scylla = FakeScylla("--nodes", "1", "--shards", "2", "--old", "--strict")
         self.addCleanup(self.scylla.stop)
         self.scylla.order("sync periodic")
-        pinfold = self.pinfold("one", "old", self.fake()).start()
+        pinfold = self.pinfold("one", "old", self.fake(), hosts="127.0.0.1", scylla_accept_lost_writes="true").start()
         pin = pinfold.pin(cid_of("in a ring"))
         until(lambda: pinfold.status(pin) == "pinned", "it is pinned")
         pinfold.stop()
         for line in ("lowered from 3 to 1", "without tablets", "set `commitlog_sync: batch` in scylla.yaml"):
             self.assertIn(line, pinfold.log.read_text())
-        result, told = self.check("unsynced", "--scylla-replication", "{'class': 'SimpleStrategy', 'replication_factor': 1}")["durability"]
+        result, told = self.check("unsynced", "--scylla-replication", "{'class': 'SimpleStrategy', 'replication_factor': 1}",
+                                  "--scylla-accept-lost-writes", "true")["durability"]
         self.assertEqual(result, "warning")
         self.assertIn("up to 10 s", told)
 

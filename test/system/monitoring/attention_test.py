@@ -393,7 +393,10 @@ class Database(OnScylla):
         scylla.order("up 2")
 
     def database_not_durable(self):
-        scylla = self.on_scylla("sync periodic 2")
+        scylla = self.on_scylla()
+        self.p.stop()
+        scylla.order("sync periodic 2")
+        self.p.start()
         yield "On 127.0.0.2, commitlog_sync is"
         scylla.order("sync batch")
 
@@ -401,6 +404,13 @@ class Database(OnScylla):
         scylla = self.on_scylla("fault node=3 like=system.config do=error code=8448 text=refused times=0")
         yield "Could not check commitlog_sync on 127.0.0.3"
         scylla.order("heal")
+
+    def database_few_replicas(self):
+        self.replication = "{'class': 'NetworkTopologyStrategy', 'dc1': 2}"
+        self.on_scylla()
+        yield "replication factor 2 on 3 nodes"
+        three = "ALTER KEYSPACE ipfs_pins WITH replication = {'class': 'NetworkTopologyStrategy', 'dc1': 3}"
+        self.p.cli("cql", *self.where, three)
 
     def database_tombstone_gc(self):
         self.replication = "{'class': 'NetworkTopologyStrategy', 'dc1': 1}"

@@ -20,7 +20,7 @@ QUIET_S = 0.15
 QUIET_SPAN_S = 5
 QUARTER_S = 900
 # Timers cause these, whether or not there are pins.
-POLLED = {"read wake", "read pin_ttl_queue", "read local"} | {
+POLLED = {"read wake", "read pin_ttl_queue", "read local", "read keyspaces"} | {
     f"{verb} {table}" for verb in ("read", "write") for table in ("leases", "peers", "job_cursor", "documents")
 }
 # These are cached for some seconds, so a measurement that waits for a timer meets them too.
