@@ -938,7 +938,7 @@ const struct command commands[] = {
 
 	{ "schema print", "", "Print the CQL statements that create the cluster store.",
 	  "Comments explain the options of each table.", cmd_schema_print, .takes = TAKES_CONFIG,
-	  .options = { { "for", "scylla|cassandra", "Target database. Default: scylla." } } },
+	  .options = { { "for", "scylla|cassandra|cassandra4", "Target database. Default: scylla." } } },
 	{ "schema status", "", "Show the schema version of the keyspace.",
 	  "It also warns of database settings that put pins at risk. The exit code is 1 if this "
 	  "Pinfold cannot use the keyspace.", cmd_schema_status,

@@ -26,6 +26,9 @@ static enum exit_code schema_failed(struct err *err)
 enum exit_code cmd_schema_print(struct invocation *in)
 {
 	const char *which = is_given(in, "for") ? given(in, "for") : "scylla";
+	const enum tables_dialect dialect = strcmp(which, "scylla") == 0      ? DIALECT_SCYLLA
+					    : strcmp(which, "cassandra") == 0 ? DIALECT_CASSANDRA
+									      : DIALECT_CASSANDRA_4;
 	CLEANUP(buf_free) struct buf out = { 0 };
 	struct config_result result;
 	struct err err;
@@ -35,7 +38,7 @@ enum exit_code cmd_schema_print(struct invocation *in)
 		return EXIT_USAGE;
 	}
 	tables_print(result.config.store.scylla.keyspace, result.config.store.scylla.replication,
-		     strcmp(which, "scylla") == 0, &out);
+		     dialect, &out);
 	printf("%.*s", SLICE_FMT(buf_slice(&out)));
 	return EXIT_DONE;
 }

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
+#include "cql/request.h"
 #include "cql/token.h"
 #include "store/lease_watch.h"
 #include "store/scylla/keyspace.h"
@@ -26,6 +27,7 @@
 struct compaction {
 	const char *options; /* NULL: none are named */
 	const char *why;
+	const char *before_unified; /* the options for Cassandra 4 */
 };
 
 struct care {
@@ -36,42 +38,45 @@ struct care {
 
 struct target { /* the database that tables are made for */
 	bool scylla;
+	bool cassandra_4; /* it has no UnifiedCompactionStrategy */
 	bool one_replica;
 	bool tablet_options; /* it accepts them */
 };
 
-#define LEVELS "{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'L10'}"
-#define KEPT   "acknowledged data stays until it is deleted"
+#define UNIFIED(scaling) \
+	"{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': '" scaling "'}"
+#define LEVELED     "{'class': 'LeveledCompactionStrategy'}"
+#define LEVELS(why) { UNIFIED("L10"), why, LEVELED }
+#define TIERS(why)  { UNIFIED("T4"), why, "{'class': 'SizeTieredCompactionStrategy'}" }
+#define KEPT        "acknowledged data stays until it is deleted"
 #define SCYLLA_TIERS \
 	{ NULL, "the database's default, which is incremental where that is available" }
 
 static const struct care by_key = {
-	.cassandra = { LEVELS, "random writes and point reads, so keep each key in few SSTables" },
+	.cassandra = LEVELS("random writes and point reads, so keep each key in few SSTables"),
 	.scylla = SCYLLA_TIERS,
 	.stays = KEPT,
 };
 static const struct care in_pages = {
-	.cassandra = { "{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'T4'}",
-		       "random writes and paged reads" },
+	.cassandra = TIERS("random writes and paged reads"),
 	.scylla = SCYLLA_TIERS,
 	.stays = KEPT,
 };
 static const struct care claims = {
-	.cassandra = { LEVELS, "random writes and point reads, so keep each key in few SSTables" },
+	.cassandra = LEVELS("random writes and point reads, so keep each key in few SSTables"),
 	.scylla = SCYLLA_TIERS,
 	.stays = "each row holds its own expiry and is removed by compare-and-set, so no node's "
 		 "clock can end it early",
 };
 static const struct care appended = {
-	.cassandra = { "{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'T4'}",
-		       "rows are written once and read in pages" },
+	.cassandra = TIERS("rows are written once and read in pages"),
 	.scylla = SCYLLA_TIERS,
 	.stays = "each stream has its own retention, which drops old partitions whole",
 };
 #define FEW_MARKS "a queue, so merge rows with their tombstones soon"
 static const struct care queue = {
-	.cassandra = { LEVELS, FEW_MARKS },
-	.scylla = { "{'class': 'LeveledCompactionStrategy'}", FEW_MARKS },
+	.cassandra = LEVELS(FEW_MARKS),
+	.scylla = { LEVELED, FEW_MARKS },
 	.stays = "a row is deleted when its work is done, however late",
 	.short_grace = true,
 };
@@ -140,7 +145,9 @@ static bool gc_by_timeout(const struct care *care, struct target target)
 static void put_table(enum table table, const char *keyspace, struct target target, struct buf *out)
 {
 	const struct care *care = cares[table];
-	const char *compaction = (target.scylla ? &care->scylla : &care->cassandra)->options;
+	const char *compaction = target.scylla        ? care->scylla.options
+				 : target.cassandra_4 ? care->cassandra.before_unified
+						      : care->cassandra.options;
 	char name[64];
 
 	layout_create(table, keyspace, out);
@@ -219,10 +226,13 @@ static void put_versions(const char *keyspace, struct target target, struct buf 
 	put_small_options(keyspace, "schema_version", target, out);
 }
 
-void tables_print(const char *keyspace, const char *replication, bool scylla, struct buf *out)
+void tables_print(const char *keyspace, const char *replication, enum tables_dialect dialect,
+		  struct buf *out)
 {
+	const bool scylla = dialect == DIALECT_SCYLLA;
 	const struct target target = {
 		.scylla = scylla,
+		.cassandra_4 = dialect == DIALECT_CASSANDRA_4,
 		.one_replica = keyspace_text_has_one_replica(replication),
 		.tablet_options = scylla && keyspace_text_has_tablets(replication),
 	};
@@ -488,6 +498,22 @@ static bool make_table(struct cql *db, enum table table, const char *keyspace, s
 	return true;
 }
 
+static bool is_cassandra_4(struct cql *db, bool *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct cql_rows rows;
+	struct slice version;
+
+	*out = false;
+	if (cql_is_scylla(db))
+		return true;
+	if (!raw_run(db, (struct cql_call){ .consistency = CQL_ONE }, NULL, mem, &rows, err,
+		     "SELECT release_version FROM " CQL_OWN_ROW))
+		return false;
+	*out = cql_next_row(&rows, &version, 1) && slice_starts_with(version, "4.");
+	return true;
+}
+
 static bool make_all(struct cql *db, const char *keyspace, int64_t holder, bool (*stop)(void),
 		     struct err *err)
 {
@@ -500,7 +526,8 @@ static bool make_all(struct cql *db, const char *keyspace, int64_t holder, bool 
 		return false;
 	target = (struct target){ .scylla = cql_is_scylla(db),
 				  .one_replica = keyspace_has_one_replica(&found) };
-	if (!keyspace_takes_tablet_options(db, keyspace, &target.tablet_options, err))
+	if (!is_cassandra_4(db, &target.cassandra_4, err) ||
+	    !keyspace_takes_tablet_options(db, keyspace, &target.tablet_options, err))
 		return false;
 	for (unsigned t = 0; t < TABLE_COUNT; t++) {
 		if (stop && stop())

@@ -64,6 +64,9 @@ bool tables_columns(struct cql *db, const char *keyspace, const char *table, str
 /* Whether those rows have this name. */
 bool tables_has_column(struct cql_rows names, const char *column);
 
+enum tables_dialect { DIALECT_SCYLLA, DIALECT_CASSANDRA, DIALECT_CASSANDRA_4 };
+
 /* What tables_make() does as statements for people to read or to run by themselves, each table with
- * the reason for its options; for ScyllaDB, or else for Cassandra. */
-void tables_print(const char *keyspace, const char *replication, bool scylla, struct buf *out);
+ * the reason for its options. */
+void tables_print(const char *keyspace, const char *replication, enum tables_dialect dialect,
+		  struct buf *out);

@@ -26,6 +26,7 @@ system_tests += {
   'cql_requests_two_servers': {'run': [files('cql_requests_test.py'), 'TwoServers'], 'suites': ['once', 'more'],
     'needs': [add_nodes], 'timeout': 300},
   'database_advice': {'run': [files('database_advice_test.py')], 'suites': ['once', 'more'], 'timeout': 400},
+  'stock_cassandra': {'run': [files('stock_cassandra_test.py')], 'suites': ['once', 'full'], 'timeout': 900},
   'database_grants': {'run': [files('database_grants_test.py')], 'suites': ['once', 'more'], 'timeout': 400},
   'database_outage': {'run': [files('database_outage_test.py')], 'suites': ['once'], 'timeout': 400},
   'database_restore': {'run': [files('database_restore_test.py')], 'suites': ['once', 'more'], 'timeout': 400},
