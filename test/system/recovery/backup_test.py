@@ -472,6 +472,7 @@ class ManualOnCassandra(Pasting):
         return super().replacements() | {
             "nodetool": f"{ROOT}/tools/cassandra nodetool",
             "/var/lib/cassandra": self.cassandra.dir / "node1/data",
+            "/var/backups/ipfs_pins": self.home / "ipfs_pins",
         }
 
     def more_env(self):
@@ -485,6 +486,7 @@ class ManualOnCassandra(Pasting):
         replication = "{'class': 'SimpleStrategy', 'replication_factor': 1}"
         self.start(store="scylla", scylla_hosts=self.cassandra.hosts[0], scylla_replication=replication)
         back_up, replace_files, mark = self.blocks("On Cassandra", "cluster-backup.md")
+        self.paste(back_up)  # the day before
 
         def restore():
             self.p.stop()
