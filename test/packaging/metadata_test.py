@@ -58,12 +58,15 @@ class Metadata(unittest.TestCase):
             self.assertEqual(said, f"pinfold {root}/etc/pinfold\n")
         self.assertIn("install -d -g pinfold -m 750 /etc/pinfold\n", (ROOT / "docs/operating/install.md").read_text())
 
+    def test_the_service_starts_its_backups(self):
+        self.assertIn("pinfold-backup.timer", field("deploy/systemd/pinfold.service", r"^Wants=([^\n]*)").split())
+
     def test_setup_and_recovery_enable_the_units_and_make_a_backup(self):
         for heading in ("Set it up", "When the server fails"):
             with self.subTest(heading):
                 section = field("docs/operating/production.md", rf"^## {heading}\n(.*?)(?:^## |\Z)")
                 enabled = " ".join(re.findall(r"systemctl enable (.*)", section)).split()
-                self.assertLessEqual({"pinfold", "pinfold-backup.timer"}, set(enabled))
+                self.assertIn("pinfold", enabled)
                 self.assertIn("systemctl start pinfold-backup\n", section)
 
 

@@ -18,7 +18,7 @@ systemctl reload pinfold
 systemctl restart pinfold
 pinfold pin ls | grep pinned
 
-systemctl enable --now pinfold-backup.timer
+systemctl is-active pinfold-backup.timer
 systemctl start pinfold-backup
 pinfold store backup /tmp/backup # the server's /tmp is private
 systemctl stop pinfold
@@ -42,6 +42,8 @@ cat >/etc/pinfold/pinfold.env <<END
 PINFOLD_STORE_KIND=scylla
 PINFOLD_STORE_SCYLLA_HOSTS=127.0.0.1
 END
+systemctl start pinfold-backup
+test "$(systemctl show -P Result pinfold-backup)" = exec-condition
 systemctl start pinfold-cluster
 test "$(systemctl is-active pinfold)" = inactive
 pinfold key create --scope worker | install -m 640 -g pinfold /dev/stdin /etc/pinfold/worker.key

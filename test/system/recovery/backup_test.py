@@ -343,9 +343,7 @@ class Pasting(restores.WithWorkers):
 
     def actions(self):
         unit = (ROOT / "deploy/systemd/pinfold-backup.service").read_text()
-        timer = ROOT / "deploy/systemd/pinfold-backup.timer"
         return {
-            "sudo systemctl enable --now pinfold-backup.timer": lambda: self.assertTrue(timer.is_file()),
             "sudo systemctl start pinfold-backup": lambda: self.shell(re.search("ExecStart=/usr/bin/(.*)", unit)[1]),
             "sudo systemctl stop pinfold": self.p.stop,
             "sudo systemctl start pinfold": self.p.start,
