@@ -386,8 +386,9 @@ static void found_stream(struct nats_link *l, unsigned stream, const json_t *inf
 	l->streams_found |= 1U << stream;
 	if (stream == NATS_DLQ)
 		l->dead_letters = (uint64_t)json_integer_value(messages);
-	if (!(l->streams_updated >> stream & 1) &&
-	    nats_update_stream(stream, info, settings_of(l), l->mem, &update))
+	if ((!(l->streams_updated >> stream & 1) &&
+	     nats_update_stream(stream, info, settings_of(l), l->mem, &update)) ||
+	    nats_lift_consumer_limit(stream, info, l->mem, &update))
 		request_stream(l, 'u', stream, update);
 	l->streams_updated |= 1U << stream;
 }
@@ -411,6 +412,8 @@ static void take_stream_reply(struct nats_link *l, char kind, uint64_t number, n
 		request_stream(l, 's', stream, nats_create_stream(stream, settings_of(l), l->mem));
 	} else if (kind == 'i') {
 		complain(l, &err);
+	} else if (kind == 'u' && code == NATS_CONSUMER_LIMIT) {
+		log_debug("the NATS account limits the consumers of %s", nats_stream_name(stream));
 	} else if (code != NATS_STREAM_EXISTS) { /* another server was faster */
 		/* One message for all missing streams, so that it is not logged again and again. */
 		const bool first = (unsigned)__builtin_ctz(~l->streams_found) == stream;

@@ -52,13 +52,22 @@ struct nats_outgoing nats_inspect_stream(unsigned stream, struct arena *mem)
 }
 
 /* An update replaces the whole configuration, so the other settings are sent back as they are. */
+static struct nats_outgoing update_request(unsigned stream, const json_t *config, struct arena *mem)
+{
+	const size_t len = json_dumpb(config, NULL, 0, JSON_COMPACT);
+	char *text = arena_alloc(mem, len);
+
+	return (struct nats_outgoing){
+		.subject = arena_printf(mem, "$JS.API.STREAM.UPDATE.%s", streams[stream].name),
+		.body = SLICE_OF(text, json_dumpb(config, text, len, JSON_COMPACT)),
+	};
+}
+
 bool nats_update_stream(unsigned stream, const json_t *info, struct nats_stream_settings settings,
 			struct arena *mem, struct nats_outgoing *out)
 {
 	const json_t *old = json_object_get(info, "config");
 	json_auto_t *config = json_is_object(old) ? json_deep_copy(old) : NULL;
-	size_t len;
-	char *text;
 
 	if (!config)
 		return false;
@@ -68,12 +77,26 @@ bool nats_update_stream(unsigned stream, const json_t *info, struct nats_stream_
 		json_object_set_new(config, "num_replicas", json_integer(settings.replicas));
 	if (json_equal(config, old))
 		return false;
-	len = json_dumpb(config, NULL, 0, JSON_COMPACT);
-	text = arena_alloc(mem, len);
-	*out = (struct nats_outgoing){
-		.subject = arena_printf(mem, "$JS.API.STREAM.UPDATE.%s", streams[stream].name),
-		.body = SLICE_OF(text, json_dumpb(config, text, len, JSON_COMPACT)),
-	};
+	*out = update_request(stream, config, mem);
+	return true;
+}
+
+/* NATS before 2.15 has no default limit, and some versions refuse to change this setting. */
+bool nats_lift_consumer_limit(unsigned stream, const json_t *info, struct arena *mem,
+			      struct nats_outgoing *out)
+{
+	const json_t *old = json_object_get(info, "config");
+	const char *version =
+		json_string_value(json_object_get(json_object_get(old, "metadata"), "_nats.ver"));
+	json_auto_t *config = NULL;
+
+	if (!streams[stream].consumer || !version || strverscmp(version, "2.15") < 0)
+		return false;
+	if (json_integer_value(json_object_get(old, "max_consumers")) > 0)
+		return false;
+	config = json_deep_copy(old);
+	json_object_set_new(config, "max_consumers", json_integer(INT32_MAX));
+	*out = update_request(stream, config, mem);
 	return true;
 }
 

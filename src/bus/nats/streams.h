@@ -22,9 +22,10 @@
 #define NATS_SUBJECT_HEADER "Pinfold-Subject"
 #define NATS_STORE_HEADER   "Pinfold-Store"
 
-#define NATS_STREAM_EXISTS 10058 /* with other settings */
-#define NATS_NO_STREAM     10059
-#define NATS_NO_MESSAGE    10037
+#define NATS_CONSUMER_LIMIT 10026 /* of the account, which then applies to its streams */
+#define NATS_STREAM_EXISTS  10058 /* with other settings */
+#define NATS_NO_STREAM      10059
+#define NATS_NO_MESSAGE     10037
 
 #define NATS_STREAM_SIZE     (UINT64_C(256) << 20) /* unless nats.stream_size is set */
 #define NATS_STREAM_SIZE_MIN (UINT64_C(1) << 20)
@@ -49,6 +50,11 @@ struct nats_outgoing nats_inspect_stream(unsigned stream, struct arena *mem);
  * `info` is the reply to nats_inspect_stream().  False if nothing has to change. */
 bool nats_update_stream(unsigned stream, const json_t *info, struct nats_stream_settings settings,
 			struct arena *mem, struct nats_outgoing *out);
+
+/* From 2.15 on, NATS allows 1,000 consumers unless the stream or its account has a limit.  This is
+ * the request that sets the highest limit.  False if the stream of `info` does not need it. */
+bool nats_lift_consumer_limit(unsigned stream, const json_t *info, struct arena *mem,
+			      struct nats_outgoing *out);
 
 /* Adds to *err, which NATS returned with `code`, the stream and the option to change. */
 void nats_explain_refusal(const char *stream, struct nats_stream_settings settings, int code,

@@ -223,6 +223,13 @@ class RecentServer(WithNats):
 
         until(acknowledged, "the worker has acknowledged an assignment")
 
+    def test_the_default_limit_of_consumers_does_not_apply(self):
+        # The default of 1,000 is lowered, so that the consumers of the shards exceed it.
+        limits = "limits { default_max_consumers: 1 }"
+        self.start(self.start_nats(f"jetstream {{ store_dir: '{self.dir}/few', {limits} }}\n"))
+        self.pin()
+        until(lambda: self.nats.api("STREAM.INFO.PIN_STATUS")["state"]["consumer_count"] > 1, "consumers exist")
+
     def test_handshake_first_is_named_as_the_cause_and_auto_works(self):
         cert, key = servers.self_signed(self.dir, san="DNS:localhost,IP:127.0.0.1")
         for value, code in (("true", 3), ('"auto"', 0)):
