@@ -47,7 +47,7 @@ services:
 
   # Do not publish port 5001: the RPC API has no authentication.
   kubo:
-    image: ipfs/kubo:v0.43.1
+    image: ipfs/kubo:v0.43.2
     environment:
       STORAGE_MAX: ${STORAGE_MAX:-}
     ports: ["4001:4001", "4001:4001/udp"]

@@ -84,7 +84,7 @@ services:
       kubo: {condition: service_started}
 
   kubo:
-    image: ipfs/kubo:v0.43.1
+    image: ipfs/kubo:v0.43.2
     ports: ["4001:4001", "4001:4001/udp"]
     volumes: ["kubo:/data/ipfs", "./kubo-init.sh:/container-init.d/pinfold.sh:ro"]
     networks: [kubo]

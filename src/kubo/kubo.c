@@ -127,6 +127,11 @@ bool kubo_is_vulnerable(const char *agent)
 	return minor_version(agent) < MINOR_SECURITY_FIXES;
 }
 
+bool kubo_leaks_connections(const char *agent)
+{
+	return minor_version(agent) != UINT_MAX && strverscmp(agent, "kubo/0.43.2") < 0;
+}
+
 bool kubo_check_agent(const char *agent, bool needs_names, struct err *err)
 {
 	unsigned minor = minor_version(agent);

@@ -279,6 +279,9 @@ bool kubo_reports_pin_bytes(const char *agent);
 /* True for Kubo before 0.43, which has published vulnerabilities.  Pure. */
 bool kubo_is_vulnerable(const char *agent);
 
+/* True for Kubo before 0.43.2, which leaks inbound connections until it refuses them all.  Pure. */
+bool kubo_leaks_connections(const char *agent);
+
 /* True for Kubo before 0.41, where pin/add and pin/ls wait for a running pin listing.  Pure. */
 bool kubo_listing_blocks_pins(const char *agent);
 

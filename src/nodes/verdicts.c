@@ -308,20 +308,38 @@ static struct node_result judge_own_gc(const struct judge *j)
 /* The vulnerabilities need a hostile peer, which a node without routing on loopback never meets. */
 static struct node_result judge_version(const struct judge *j)
 {
-	const char *version = doc_string(j->json[PROBE_VERSION], "Version");
+	const char *version = doc_string(j->json[PROBE_VERSION], "Version"), *agent;
+	const char *remedy = "Upgrade it to Kubo 0.43.2 or newer.";
 	const bool isolated = j->facts->only_loopback &&
 			      slice_eq_str(json_slice(setting(j, PROBE_ROUTING)), "none");
 
 	if (!*version)
 		return not_checked(j, PROBE_VERSION);
 	version = arena_printf(j->mem, "%s", excerpt(slice_str(version)).text);
-	if (!kubo_is_vulnerable(arena_printf(j->mem, "kubo/%s", version)))
-		return result(VERDICT_OK, arena_printf(j->mem, "Kubo %s.", version), NULL);
-	return result(isolated ? VERDICT_NOTE : VERDICT_FAILED,
-		      arena_printf(j->mem,
-				   "%s runs Kubo %s, whose memory a remote peer can exhaust%s.",
-				   j->peer, version, isolated ? "; it meets none on loopback" : ""),
-		      "Upgrade it to Kubo 0.43 or newer.");
+	agent = arena_printf(j->mem, "kubo/%s", version);
+	if (kubo_is_vulnerable(agent))
+		return result(
+			isolated ? VERDICT_NOTE : VERDICT_FAILED,
+			arena_printf(j->mem,
+				     "%s runs Kubo %s, whose memory a remote peer can exhaust%s.",
+				     j->peer, version,
+				     isolated ? "; it meets none on loopback" : ""),
+			remedy);
+	if (kubo_leaks_connections(agent) &&
+	    doc_is(j->json[PROBE_REACHABILITY], "reachability", "Public"))
+		return result(VERDICT_FAILED,
+			      arena_printf(j->mem,
+					   "%s is public and runs Kubo %s, which leaks inbound "
+					   "connections until it refuses them all.",
+					   j->peer, version),
+			      remedy);
+	if (kubo_leaks_connections(agent) && !isolated)
+		return result(VERDICT_NOTE,
+			      arena_printf(j->mem,
+					   "%s runs Kubo %s, which leaks inbound connections.",
+					   j->peer, version),
+			      remedy);
+	return result(VERDICT_OK, arena_printf(j->mem, "Kubo %s.", version), NULL);
 }
 
 static struct node_result judge_reachability(const struct judge *j)

@@ -21,7 +21,7 @@ static void answer(struct batch_call *call, enum err_code code, const char *text
 static void answer_as_a_sound_node(struct batch_call *calls)
 {
 	static const char *const replies[PROBE_LATE_ERROR] = {
-		[PROBE_VERSION] = "{\"Version\":\"0.43.1\"}",
+		[PROBE_VERSION] = "{\"Version\":\"0.43.2\"}",
 		[PROBE_REPO] = "{\"RepoSize\":1000000000000,\"StorageMax\":2000000000000}",
 		[PROBE_HASH_ON_READ] = "{\"Value\":true}",
 		[PROBE_IMPORT] = "{\"Value\":{}}",
@@ -58,6 +58,10 @@ static void one_reply_changes_one_result(void **state UNUSED)
 	} cases[] = {
 		{ PROBE_VERSION, ERR_NONE, "{\"Version\":\"0.42.0\"}", NODE_CHECK_VERSION,
 		  VERDICT_FAILED, "0.42.0" },
+		{ PROBE_VERSION, ERR_NONE, "{\"Version\":\"0.43.1\"}", NODE_CHECK_VERSION,
+		  VERDICT_FAILED, "leaks" },
+		{ PROBE_VERSION, ERR_NONE, "{\"Version\":\"0.43.10\"}", NODE_CHECK_VERSION,
+		  VERDICT_OK, "0.43.10" },
 		{ PROBE_VERSION, ERR_NONE, "[", NODE_CHECK_VERSION, VERDICT_NOT_CHECKED,
 		  "malformed" },
 		{ PROBE_REPO, ERR_NONE, "{\"StorageMax\":10000000000}", NODE_CHECK_STORAGE_MAX,

@@ -191,7 +191,7 @@ static void small_calls_give_typed_answers(void **state)
 	assert_non_null(strstr(done.who.addrs[0], "/p2p/"));
 	assert_memory_equal(done.who.agent, "kubo/", 5);
 	done = run(rig, (struct kubo_op){ .kind = KUBO_VERSION });
-	assert_string_equal(done.version, "0.43.1");
+	assert_string_equal(done.version, "0.43.2");
 	expect(rig, KUBO_OK,
 	       (struct kubo_op){ .kind = KUBO_SWARM_CONNECT, .addr = "/ip4/127.0.0.1/p2p/x" });
 	expect(rig, KUBO_OK,

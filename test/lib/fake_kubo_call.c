@@ -455,7 +455,7 @@ static void run_small(struct call *call, int64_t now_us)
 	if (call->op.kind == KUBO_ID) {
 		call->done.who = who(call);
 	} else if (call->op.kind == KUBO_VERSION) {
-		call->done.version = "0.43.1";
+		call->done.version = "0.43.2";
 	} else if (call->op.kind == KUBO_REPO_STAT) {
 		call->done.repo =
 			(struct kubo_repo){ .used_bytes = fake_node_used(node, &fake->contents),

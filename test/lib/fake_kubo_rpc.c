@@ -368,7 +368,7 @@ static void id(struct fake_rpc *rpc, struct fake_answer *answer UNUSED, struct b
 
 static void version(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED, struct buf *out)
 {
-	answer_json(out, "{\"Version\":\"0.43.1\",\"Commit\":\"\",\"Repo\":\"18\"}\n");
+	answer_json(out, "{\"Version\":\"0.43.2\",\"Commit\":\"\",\"Repo\":\"18\"}\n");
 }
 
 static void repo_stat(struct fake_rpc *rpc, struct fake_answer *answer UNUSED, struct buf *out)

@@ -14,7 +14,7 @@ from debian_root import DebianRoot, ccache_directory
 from installations import copy_working_tree
 from servers import ROOT
 
-BASE, KUBO = "docker.io/library/debian:12-slim", "docker.io/ipfs/kubo:v0.43.1"
+BASE, KUBO = "docker.io/library/debian:12-slim", "docker.io/ipfs/kubo:v0.43.2"
 GUEST_SCRIPT = """#!/bin/sh
 set -eux
 exec >/dev/console 2>&1
