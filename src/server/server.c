@@ -712,7 +712,6 @@ static bool build(struct server *s, struct err *err)
 bool server_start(const struct config *config, bool clustered, struct server **out, struct err *err)
 {
 	struct server *s = xcalloc(1, sizeof(*s));
-	bool built;
 
 	s->readiness.starting = true;
 	s->config = config;
@@ -722,14 +721,18 @@ bool server_start(const struct config *config, bool clustered, struct server **o
 	s->metrics = metrics_new();
 	clock_init_system(&s->clock);
 	rand_init_system(&s->rand);
-	built = build(s, err);
-	s->readiness.starting = false;
-	if (!built) {
+	if (!build(s, err)) {
+		server_admit_requests(s); /* so that those that wait end */
 		server_free(s);
 		return false;
 	}
 	*out = s;
 	return true;
+}
+
+void server_admit_requests(struct server *server)
+{
+	server->readiness.starting = false;
 }
 
 const char *server_url(const struct server *server)

@@ -17,6 +17,9 @@ struct server;
 bool server_start(const struct config *config, bool clustered, struct server **out,
 		  struct err *err) MUST_CHECK;
 
+/* Makes a started server ready.  Requests wait until then. */
+void server_admit_requests(struct server *server);
+
 /* The address it listens on, as a URL. */
 const char *server_url(const struct server *server);
 

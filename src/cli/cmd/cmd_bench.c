@@ -357,6 +357,7 @@ static enum exit_code bench_own(struct bench *b)
 	log_setup(LOG_ERROR, LOG_LOGFMT);
 	if (own_config(b->in->mem, dir, &config, &b->err) &&
 	    server_start(&config, false, &server, &b->err)) {
+		server_admit_requests(server);
 		key = config_secret_file(arena_printf(b->in->mem, "%s/admin.key", dir), b->in->mem,
 					 &b->err);
 		b->load.keys = &key;

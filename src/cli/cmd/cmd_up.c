@@ -212,6 +212,7 @@ static enum exit_code run_server(struct invocation *in, bool clustered)
 	log_info("web console at %s/; `pinfold console` prints a sign-in link",
 		 callable_url(server_url(server), in->mem));
 	tell_commands(server, &result.config, lock, in->mem);
+	server_admit_requests(server); /* a command that follows /readyz finds server.json */
 	serve(server, &signals);
 	server_free(server);
 	server_file_remove(result.config.data, lock);
