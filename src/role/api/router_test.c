@@ -93,7 +93,8 @@ static void health_waits_for_nothing(void **state UNUSED)
 		{ METHOD_GET, "/metrics", HTTP_USUAL }, /* nobody knows yet who that is */
 		{ METHOD_GET, "/pins", HTTP_USUAL },
 	};
-	CLEANUP(api_free) struct api *api = api_new(&(struct api_options){ 0 });
+	CLEANUP(pins_free) struct pins *pins = pins_new(&(struct pins_options){ 0 });
+	CLEANUP(api_free) struct api *api = api_new(&(struct api_options){ .pins = pins });
 	struct http_app app;
 
 	api_app(api, &app);
