@@ -77,6 +77,8 @@ class Server:
         self.port = free_port()
         args = [program, "up", "--data", self.directory / "data", "--listen",
                 f"127.0.0.1:{self.port}", *options]
+        if "--owner-replicas-max" not in options:  # the recorded figures are for one copy
+            args += ["--owner-replicas-max", "1"]
         for url in kubo:
             args += ["--kubo", url]
         self.log = open(self.directory / "log", "ab")

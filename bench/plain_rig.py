@@ -150,7 +150,8 @@ class Service:
         self.pids: list[int] = []
         kubos = [stack.enter_context(fake_kubo("--id", peer_id(i))) for i in range(NODES)]
         for _ in range(max(servers, 1)):
-            self.start_server(["cluster"] if servers else ["up", "--kubo", ",".join(kubos)])
+            verb = ["cluster"] if servers else ["up", "--kubo", ",".join(kubos)]
+            self.start_server([*verb, "--owner-replicas-max", "1"])
         self.key = (self.home / "0/admin.key").read_text().strip()
         if relayed:
             address = f"127.0.0.1:{free_port()}"

@@ -19,6 +19,7 @@ struct pin_attributes {   /* as the pin would be after the change */
 	struct slice_list tags, zones;
 	int64_t replicas, ttl_us, priority;
 	bool unknown; /* the pin is gone, so every rule about pins decides against the caller */
+	bool is_tentative; /* if it is denied, fewer copies are tried, so that denial is not audited */
 };
 
 /* Stands for a client whose address a proxy has not given in a readable form.  It is a multicast

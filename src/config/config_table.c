@@ -549,9 +549,9 @@ const struct option_row option_rows[] = {
 
 	INT("owner.replicas_min", owner.rf_min, "1", "-1", "100",
 	    "Default number of copies a pin needs to count as pinned; -1 means every node."),
-	INT("owner.replicas_max", owner.rf_max, "1", "-1", "100",
-	    "Default number of copies to make; -1 here and in owner.replicas_min means every "
-	    "node."),
+	INT("owner.replicas_max", owner.rf_max, "2", "-1", "100",
+	    "Default number of copies to make if there are enough nodes; -1 here and in "
+	    "owner.replicas_min means every node."),
 	INT("owner.quota_pins", owner.quota_pins, "0", "0", "1000000000000",
 	    "Default maximum number of pins per owner; 0 means unlimited."),
 	ROW("owner.quota_bytes", SIZE, owner.quota_bytes, "0", "0", .unlimited = "0",

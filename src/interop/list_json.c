@@ -52,13 +52,27 @@ static bool is_listed(const json_t *object)
 /* Removes what a Pinfold listing says about a pin's state, which a new pin cannot be given. */
 static void drop_state(struct list_reader *r, json_t *fields)
 {
-	static const char *const state[] = { "status",        "created",        "source_created",
-					     "size",          "size_estimated", "copies",
-					     "pinned_copies", "revision",       "missing_copies",
-					     "kept",          "had_content",    "entry",
-					     "kept_by",       "left_out",       "lost",
-					     "url",           "other_roots",    "unfinished",
-					     "offsite",       "origin_status" };
+	static const char *const state[] = { "status",
+					     "created",
+					     "source_created",
+					     "size",
+					     "size_estimated",
+					     "copies",
+					     "pinned_copies",
+					     "revision",
+					     "missing_copies",
+					     "lacks_minimum",
+					     "kept",
+					     "had_content",
+					     "entry",
+					     "kept_by",
+					     "left_out",
+					     "lost",
+					     "url",
+					     "other_roots",
+					     "unfinished",
+					     "offsite",
+					     "origin_status" };
 
 	for (size_t i = 0; i < ARRAY_LEN(state); i++)
 		json_object_del(fields, state[i]);

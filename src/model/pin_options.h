@@ -28,7 +28,8 @@ struct pin_ask {
 	unsigned given;
 	unsigned in_meta; /* the same bits for reserved keys of meta; made by pin_ask_check() */
 	PIN_SETTINGS;
-	int64_t ttl_us; /* from now on; 0: see expires_at */
+	int64_t ttl_us;       /* from now on; 0: see expires_at */
+	bool has_default_max; /* the caller gave only `rf_min`, and `rf_max` is the default */
 
 	/* Every setting that is not given stays: a replacement gets those of the old pin, and new
 	 * metadata need not repeat an opt-out of the gateway. */

@@ -78,5 +78,6 @@ bool shortage_find(const struct replan_options *options, const struct cid_view *
 	};
 	plan = reconcile_step(&what, &options->policy->reconcile, mem);
 	tell(&plan, &peers, mem, out);
+	out->lacks_minimum = plan.lacks_minimum;
 	return true;
 }

@@ -16,6 +16,7 @@ struct left_out {
 
 struct shortage {
 	unsigned missing;             /* copies without a peer; 0: none, then n is 0 too */
+	bool lacks_minimum;           /* the request cannot become `pinned` without them */
 	const struct left_out *peers; /* those that might have held one, by number; in `mem` */
 	size_t n;
 };

@@ -386,13 +386,32 @@ static void note_missing(struct step *s, size_t n)
 		s->plan.missing = (unsigned)n;
 }
 
+/* How many copies a demand aims at.  Above its minimum, it wants one only for each node that may hold
+ * it and is not leaving.  A node that is down, paused or full counts, because its copy is expected. */
+static size_t copies_wanted(struct step *s, const struct demand *d)
+{
+	const struct reconcile_view *v = s->view;
+	size_t nodes = 0;
+
+	if (d->rf_max == REPLICAS_EVERYWHERE)
+		return 1;
+	if (d->keeps_only || d->chosen >= (size_t)d->rf_max)
+		return (size_t)d->rf_max;
+	s->plan.uncertain |= v->others.exist;
+	for (const struct spot *spot = s->spots; spot < s->spots + s->n_spots; spot++)
+		nodes += !leaving(spot) && demand_allows(d, spot->peer);
+	if (nodes < (size_t)d->rf_min)
+		return (size_t)d->rf_min;
+	return nodes < (size_t)d->rf_max ? nodes : (size_t)d->rf_max;
+}
+
 /* Counts what is pinned for each demand where copies stay. */
 void demands_judge(struct step *s)
 {
 	for (size_t k = 0; k < s->n_demands; k++) {
 		struct demand *d = &s->demands[k];
 		bool everywhere = d->rf_max == REPLICAS_EVERYWHERE;
-		size_t want = everywhere ? 1 : (size_t)d->rf_max, pinned = 0;
+		size_t want = copies_wanted(s, d), pinned = 0;
 		bool all = true;
 
 		for (size_t i = 0; i < s->n_spots; i++) {
@@ -411,5 +430,7 @@ void demands_judge(struct step *s)
 		if (d->chosen < want && !d->keeps_only)
 			note_missing(s, want - d->chosen);
 		note_missing(s, d->awaited);
+		s->plan.lacks_minimum |=
+			!d->keeps_only && (d->chosen < (size_t)d->rf_min || d->awaited > 0);
 	}
 }

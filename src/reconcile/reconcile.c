@@ -713,6 +713,7 @@ static void place(struct step *s)
 	for (size_t i = 0; i < s->n_spots; i++)
 		s->spots[i].gone = false;
 	s->plan.missing = 0;
+	s->plan.lacks_minimum = false;
 	demands_place(s);
 	demands_judge(s);
 	give_up(s);

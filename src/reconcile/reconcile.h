@@ -17,7 +17,7 @@
  * How several requests for a CID go together: each is placed by its own zones, peer
  * tags, replicas and wished peers; the desired copies are the union; a copy is recursive
  * as soon as any request is, and has the highest priority of all.  rf_max is the
- * target, rf_min what the status `pinned` needs.
+ * target as far as there are peers that the request allows, rf_min what the status `pinned` needs.
  *
  * How a copy is moved (its peer is dead, draining or removed, it keeps failing, a
  * request changed its zones or peer tags, a rebalance): the replacement is desired first; the old
@@ -88,8 +88,10 @@ struct reconcile_plan { /* all lists sorted by peer_no, all memory from the aren
 	const uint32_t *given_up;
 	size_t n_given_up;
 	/* Copies that one request wants and no peer qualifies for, the most; of one that wants
-	 * them everywhere, the peers that are silent. */
+	 * them everywhere, the peers that are silent.  A copy above the request's minimum counts only
+	 * if there is a peer for it, which is down, paused or full. */
 	unsigned missing;
+	bool lacks_minimum; /* some of them are below the minimum of their request */
 	unsigned n_held; /* copies that have no place any more and wait for others to be pinned */
 	int64_t next_at; /* us, > now; look again by then; 0 = only when something happens */
 	const enum place_refusal *refusals; /* one for each peer: why it gets no copy */

@@ -53,22 +53,16 @@ void pin_watch_add(struct pin_watch *watch, const json_t *pin)
 		buf_add(&watch->ids, json_string_value(id), ULID_TEXT_LEN);
 }
 
-static json_int_t number(const json_t *object, const char *name)
-{
-	return json_integer_value(json_object_get(object, name));
-}
-
-/* The server counts missing copies up to the maximum; the request is met at the minimum. */
 void pin_warn_if_unplaceable(struct client *client, const char *id)
 {
 	struct arena *mem = client->in->mem;
 	CLEANUP(json)
 	json_t *pin = client_get_for_note(client, arena_printf(mem, "/v1/pins/%s", id));
-	const json_t *replicas = json_object_get(pin, "replicas"), *peer;
+	const json_t *peer;
 	const char *reasons = "";
 	size_t i;
 
-	if (number(pin, "missing_copies") <= number(replicas, "max") - number(replicas, "min"))
+	if (!json_is_true(json_object_get(pin, "lacks_minimum")))
 		return;
 	json_array_foreach(json_object_get(pin, "left_out"), i, peer)
 	{

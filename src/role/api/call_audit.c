@@ -210,7 +210,7 @@ static bool permit_pin(void *ctx, enum action action, const struct pin_attribute
 	if (!access_authorize(c->api->options.access, &c->who, &request, mem, &decision, err))
 		return false;
 	*denied = decision.verdict == VERDICT_GRANTED ? NULL : decision.why;
-	if (!*denied)
+	if (!*denied || pin->is_tentative)
 		return true;
 	event = event_of(c, pin_target(pin, mem), mem);
 	event.action = action;

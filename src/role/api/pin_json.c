@@ -456,6 +456,8 @@ static void write_shortage(struct json_writer *w, const struct pin_extra *extra)
 	if (shortage->missing == 0)
 		return;
 	json_key_u64(w, "missing_copies", shortage->missing);
+	if (shortage->lacks_minimum)
+		json_key_bool(w, "lacks_minimum", true);
 	json_key(w, "left_out");
 	json_begin_array(w);
 	for (size_t i = 0; i < shortage->n; i++) {

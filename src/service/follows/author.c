@@ -75,6 +75,8 @@ static bool permit(void *ctx, enum action action, const struct pin_attributes *p
 		}
 		*denied = decision.why;
 	}
+	if (pin->is_tentative)
+		return true;
 	pins_add_line(&target, NULL, pin->cid);
 	event = event_of(call, buf_slice(&target), mem);
 	event.action = action;

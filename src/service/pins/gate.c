@@ -30,7 +30,7 @@ typedef bool guard_fn(struct gate *gate, const struct gate_request *request,
 
 static bool refuse(struct gate_verdict *out, enum pins_outcome outcome, const char *why)
 {
-	*out = (struct gate_verdict){ outcome, why };
+	*out = (struct gate_verdict){ .outcome = outcome, .why = why };
 	return true;
 }
 
@@ -158,6 +158,38 @@ static bool check_may_delete(struct gate *gate, const struct gate_request *reque
 			  err);
 }
 
+bool gate_may_lower_copies(const struct pin_ask *ask, bool is_new,
+			   const struct pin_settings *settings)
+{
+	if (settings->rf_max <= settings->rf_min)
+		return false;
+	return ask->has_default_max || (is_new && !(pin_ask_sets(ask) & SETTING_REPLICAS));
+}
+
+/* A rule or OPA can set a cap in many ways, so this tries each count, the highest first. */
+static bool ask_policy_to_write(struct gate *gate, const struct gate_request *request,
+				struct pin_settings next, struct gate_verdict *out, struct err *err)
+{
+	const struct pins_guard *caller = &gate->call->guard;
+
+	for (;; next.rf_max--) {
+		struct pin_attributes pin = gate_attributes(request->cid, &next, gate->now_us);
+		const char *denied;
+
+		pin.is_tentative =
+			request->operation != GATE_RETRY &&
+			gate_may_lower_copies(request->ask, makes_request(request), &next);
+		if (!caller->permit(caller->ctx, ACTION_PINS_WRITE, &pin, gate->mem, &denied, err))
+			return false;
+		if (!denied)
+			return true;
+		if (!pin.is_tentative)
+			return refuse(out, PINS_FORBIDDEN, denied);
+		out->rf_min = next.rf_min;
+		out->rf_max = next.rf_max - 1;
+	}
+}
+
 static bool check_may_write(struct gate *gate, const struct gate_request *request,
 			    struct gate_verdict *out, struct err *err)
 {
@@ -172,7 +204,7 @@ static bool check_may_write(struct gate *gate, const struct gate_request *reques
 	if (!gate_settings(gate, request, &next, &why))
 		return request->replay ||
 		       refuse(out, PINS_INVALID, arena_printf(gate->mem, "%s", why.text));
-	return ask_policy(gate, ACTION_PINS_WRITE, request->cid, &next, out, err);
+	return ask_policy_to_write(gate, request, next, out, err);
 }
 
 /* *found: the request goes back to the content that its pin still keeps, which is counted already. */

@@ -62,6 +62,7 @@ struct gate_request {
 struct gate_verdict {
 	enum pins_outcome outcome; /* PINS_DONE: allowed */
 	const char *why;
+	int32_t rf_min, rf_max; /* replace the default, which a policy denies; 0: it stands */
 };
 
 /* Applies the operation's guards until one refuses.  An allowed create reserves one pin. */
@@ -76,6 +77,11 @@ bool gate_settings(const struct gate *gate, const struct gate_request *request,
 /* What policies see of a pin with these settings at that time. */
 struct pin_attributes gate_attributes(struct slice cid, const struct pin_settings *settings,
 				      int64_t now_us);
+
+/* Whether the maximum number of copies in `settings` is a default that yields to a policy's cap.
+ * A default of every node does not, and no minimum does. */
+bool gate_may_lower_copies(const struct pin_ask *ask, bool is_new,
+			   const struct pin_settings *settings);
 
 /* What is left of the owner's storage quota for a pin that replaces `replaced`, which may be NULL, or what the call
  * says is leaving. */

@@ -94,6 +94,11 @@ bool verb_admit(struct verb_call *v, struct entry *e, enum gate_operation operat
 		return true;
 	if (!gate_check(&v->gate, &request, &verdict, err))
 		return false;
+	if (verdict.rf_max > 0) {
+		e->item.ask.given |= SETTING_REPLICAS;
+		e->item.ask.rf_min = verdict.rf_min;
+		e->item.ask.rf_max = verdict.rf_max;
+	}
 	if (request.replay && verdict.outcome != PINS_DONE)
 		*e->result = (struct pins_result){ 0 };
 	if (verdict.outcome == PINS_DISABLED || verdict.outcome == PINS_DENIED)

@@ -1,6 +1,8 @@
 # Creating, changing and removing pins.
 system_tests += {
   'copies': {'run': [files('copies_test.py')], 'timeout': 300, 'priority': 15},
+  'default_copies': {'run': [files('default_copies_test.py'), 'Placement', 'Caps']},
+  'default_copies_real': {'run': [files('default_copies_test.py'), 'RealNodes'], 'suites': ['once', 'more']},
   'deliveries': {'run': [files('deliveries_test.py'), 'Limits', 'Gateways', 'Turns', 'Damage', 'ThroughWorker'],
     'suites': ['once', 'more']},
   'gate': {'run': [files('gate_test.py')]},

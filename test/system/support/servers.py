@@ -159,7 +159,10 @@ def nodes_are_up(peers, count):
 
 
 class Pinfold:
-    """`pinfold up` with short waits.  `options` are added to its flags."""
+    """`pinfold up` with short waits.  `options` are added to its flags.
+
+    Its pins have one copy by default, so that a test decides which nodes hold them.  With `one_copy=False` they get
+    the program's default."""
 
     WAITS = {
         "peer-suspect-after": "6s", "peer-down-after": "8s", "peer-grace": "4s",
@@ -172,13 +175,14 @@ class Pinfold:
 
     context = None  # for a server with TLS
 
-    def __init__(self, directory, kubos=(), env=None, **options):
+    def __init__(self, directory, kubos=(), env=None, one_copy=True, **options):
         self.dir = pathlib.Path(directory, "pinfold")
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         self.process = None
         self.starts = 0
-        waits = {**self.WAITS, **{k.replace("_", "-"): v for k, v in options.items()}}
+        copies = {"owner-replicas-max": "1"} if one_copy else {}
+        waits = {**copies, **self.WAITS, **{k.replace("_", "-"): v for k, v in options.items()}}
         self.command = [PROGRAM, "up", "--data", str(self.dir), "--listen", f"127.0.0.1:{self.port}"]
         self.command += [a for k in kubos for a in ("--kubo", k)]
         self.command += [a for k, v in waits.items() for a in (f"--{k}", v)]

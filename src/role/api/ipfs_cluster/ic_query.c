@@ -80,7 +80,8 @@ static bool read_replicas(const struct ic_query *q, struct arena *mem, struct pi
 
 void ic_complete_replicas(struct pin_ask *ask, int32_t default_min, int32_t default_max)
 {
-	if (ask->rf_min && !ask->rf_max)
+	ask->has_default_max = ask->rf_min && !ask->rf_max;
+	if (ask->has_default_max)
 		ask->rf_max = pin_replicas_ok(ask->rf_min, default_max) ? default_max : ask->rf_min;
 	if (ask->rf_max && !ask->rf_min)
 		ask->rf_min = pin_replicas_ok(default_min, ask->rf_max) ? default_min : ask->rf_max;

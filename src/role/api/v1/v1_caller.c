@@ -51,9 +51,9 @@ bool v1_whoami(struct call *c, struct err *err)
 	return reply_json(c, 200);
 }
 
-/* The attributes that a new pin would have, with the owner's defaults. */
-static bool read_pin(struct call *c, const json_t *json, struct pin_attributes *out,
-		     struct err *err)
+/* Decides about a new pin with the owner's defaults, as the gate would. */
+static bool authorize_pin(struct call *c, const json_t *json, enum action action,
+			  struct decision *out, struct err *err)
 {
 	const struct pins_options *defaults = pins_options_of(c->api->options.pins);
 	int64_t now = clock_wall_us(c->api->options.clock);
@@ -70,8 +70,17 @@ static bool read_pin(struct call *c, const json_t *json, struct pin_attributes *
 	    !pins_owner(c->api->options.pins, c->owner, c->mem, &context.owner, err) ||
 	    !pin_ask_apply(&checked, NULL, &context, c->mem, &change, err))
 		return false;
-	*out = gate_attributes(has_cid ? checked.cid : (struct slice){ 0 }, &change.values, now);
-	return true;
+	for (;; change.values.rf_max--) {
+		const struct pin_attributes pin = gate_attributes(
+			has_cid ? checked.cid : (struct slice){ 0 }, &change.values, now);
+		const struct access_request request = { action, c->owner, c->address, &pin };
+
+		if (!access_authorize(c->api->options.access, &c->who, &request, c->mem, out, err))
+			return false;
+		if (out->verdict != VERDICT_DENIED ||
+		    !gate_may_lower_copies(&checked, true, &change.values))
+			return true;
+	}
 }
 
 static const char *explain(const struct decision *decision, enum action action, struct arena *mem)
@@ -97,7 +106,6 @@ bool v1_auth_check(struct call *c, struct err *err)
 	struct access_request request = { .owner = c->owner, .address = c->address };
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	struct json_writer w = reply_writer(c);
-	struct pin_attributes pin;
 	struct decision decision;
 
 	if (!body_fields(c, fields, ARRAY_LEN(fields), &in, &doc))
@@ -110,11 +118,9 @@ bool v1_auth_check(struct call *c, struct err *err)
 						excerpt(in.action).text));
 	if (!access_authorize(c->api->options.access, &c->who, &request, c->mem, &decision, err))
 		return false;
-	request.pin = &pin;
 	if (in.pin && decision.verdict == VERDICT_GRANTED &&
 	    (decision.grants.here || decision.grants.everywhere) &&
-	    (!read_pin(c, in.pin, &pin, err) ||
-	     !access_authorize(c->api->options.access, &c->who, &request, c->mem, &decision, err)))
+	    !authorize_pin(c, in.pin, request.action, &decision, err))
 		return false;
 	json_begin_object(&w);
 	json_key_bool(&w, "allowed", decision.verdict == VERDICT_GRANTED);
