@@ -41,6 +41,8 @@ enum err_cause {
 	ERR_CAUSE_REQUEST_TOO_LARGE = 5, /* a proxy refuses the size of a gRPC request */
 	ERR_CAUSE_READ_TIMEOUT = 6,      /* the database's replicas did not answer a read in time */
 	ERR_CAUSE_CAR_MISMATCH = 7, /* a CAR does not start with the blocks that a client has */
+	ERR_CAUSE_OBJECT_LOCKED =
+		8,                /* a bucket's lock forbids an overwrite or a deletion for now */
 };
 
 struct err {

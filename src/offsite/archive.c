@@ -1,5 +1,7 @@
 #include "offsite/archive.h"
 
+#include <stdlib.h>
+
 #include "dag/block_hash.h"
 
 #define NO_MANIFEST "the manifest is missing"
@@ -190,60 +192,142 @@ bool archive_survey_listed(struct archive a, const struct cid *cid, struct objec
 	return survey_parts(folder, cid, share, mem, out, err);
 }
 
-static const char *entry_key(struct archive a, const struct cid *cid, const struct ulid *id,
+static const char *entry_key(struct archive a, const struct cid *cid, struct entry_name name,
 			     struct arena *mem)
 {
-	char text[ULID_TEXT_MAX];
-
-	ulid_text(id, text);
-	return arena_printf(mem, "%s%s.json", archive_folder(a, ARCHIVE_INDEX, cid, mem).path,
-			    text);
+	return folder_key(archive_folder(a, ARCHIVE_INDEX, cid, mem), entry_name_text(name, mem),
+			  mem);
 }
 
-bool archive_put_entry(struct archive a, struct index_entry *entry, struct err *err)
+static uint32_t entry_checksum(const struct cid *cid, struct index_file file, struct arena *mem)
+{
+	return listing_checksum(cid, entry_name_text(file.name, mem), file.size);
+}
+
+static int compare_index_files(const void *a, const void *b)
+{
+	const struct entry_name *x = &((const struct index_file *)a)->name,
+				*y = &((const struct index_file *)b)->name;
+	const int by_pin = ulid_cmp(&x->id, &y->id);
+
+	return by_pin ? by_pin : (x->revision > y->revision) - (x->revision < y->revision);
+}
+
+static struct index_files index_files_of(struct object_page page, struct arena *mem)
+{
+	struct index_files files = { .at = arena_new_array(mem, struct index_file, page.n) };
+
+	for (size_t i = 0; i < page.n; i++)
+		if (entry_name_parse(page.at[i].name, &files.at[files.n].name))
+			files.at[files.n++].size = page.at[i].size;
+	if (files.n > 1)
+		qsort(files.at, files.n, sizeof(*files.at), compare_index_files);
+	return files;
+}
+
+/* The files from `first` on that belong to the same pin. */
+static struct index_files revisions_at(struct index_files files, size_t first)
+{
+	struct index_files own = { .at = &files.at[first] };
+
+	while (first + own.n < files.n && ulid_cmp(&own.at[own.n].name.id, &own.at->name.id) == 0)
+		own.n++;
+	return own;
+}
+
+static struct index_files revisions_of(struct index_files files, const struct ulid *id)
+{
+	for (size_t i = 0; i < files.n; i++)
+		if (ulid_cmp(&files.at[i].name.id, id) == 0)
+			return revisions_at(files, i);
+	return (struct index_files){ 0 };
+}
+
+bool archive_list_index(struct archive a, const struct cid *cid, struct arena *mem,
+			struct index_files *out, struct err *err)
+{
+	struct object_page page;
+
+	if (!objects_list_all(a.objects, archive_folder(a, ARCHIVE_INDEX, cid, mem).path, mem,
+			      &page, err))
+		return false;
+	*out = index_files_of(page, mem);
+	return true;
+}
+
+/* Locks end in the order of the writes, so the first locked revision ends the deletions. */
+bool archive_put_entry(struct archive a, struct index_entry *entry, struct index_files files,
+		       struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const char *key = entry_key(a, &entry->cid, &entry->id, mem);
+	const struct index_files old = revisions_of(files, &entry->id);
 	const struct slice text = index_entry_encode(entry, mem);
+	const struct index_file file = {
+		.name = { .id = entry->id,
+			  .revision = old.n > 0 ? old.at[old.n - 1].name.revision + 1 : 0 },
+		.size = text.len,
+	};
+	size_t i = 0;
 
-	entry->listed = listing_checksum(&entry->cid, strrchr(key, '/') + 1, text.len);
-	return objects_put(a.objects, key, text, NULL, err);
+	if (!objects_put(a.objects, entry_key(a, &entry->cid, file.name, mem), text, NULL, err))
+		return false;
+	while (i < old.n &&
+	       objects_delete(a.objects, entry_key(a, &entry->cid, old.at[i].name, mem), err))
+		i++;
+	if (i < old.n && !object_is_locked(err))
+		return false;
+	entry->listed = entry_checksum(&entry->cid, file, mem);
+	for (; i < old.n; i++)
+		entry->listed += entry_checksum(&entry->cid, old.at[i], mem);
+	return true;
 }
 
 bool archive_delete_entry(struct archive a, const struct cid *cid, const struct ulid *id,
-			  struct err *err)
+			  struct index_files files, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct index_files own = revisions_of(files, id);
 
-	return objects_delete(a.objects, entry_key(a, cid, id, mem), err);
+	for (size_t i = 0; i < own.n; i++)
+		if (!objects_delete(a.objects, entry_key(a, cid, own.at[i].name, mem), err))
+			return false;
+	return true;
 }
 
-bool archive_read_listed_entries(struct archive a, const struct cid *cid, struct object_page files,
+/* Adds the newest of one pin's files to `out`. */
+static bool read_entry(struct archive a, const struct cid *cid, struct index_files own,
+		       struct arena *mem, struct index_entries *out, struct err *err)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	const struct entry_name newest = own.at[own.n - 1].name;
+	struct index_entry *entry = &out->at[out->n];
+	bool found = true;
+
+	if (!objects_get(a.objects, entry_key(a, cid, newest, mem), &text, &found, err) &&
+	    err->code != ERR_CORRUPT)
+		return false;
+	if (!index_entry_decode(buf_slice(&text), mem, entry, err) || !cid_eq(&entry->cid, cid) ||
+	    ulid_cmp(&entry->id, &newest.id) != 0) {
+		if (found)
+			out->malformed[out->n_malformed++] = newest.id;
+		return true;
+	}
+	for (size_t i = 0; i < own.n; i++)
+		entry->listed += entry_checksum(cid, own.at[i], mem);
+	out->n++;
+	return true;
+}
+
+bool archive_read_listed_entries(struct archive a, const struct cid *cid, struct object_page page,
 				 struct arena *mem, struct index_entries *out, struct err *err)
 {
-	const struct folder folder = archive_folder(a, ARCHIVE_INDEX, cid, mem);
-	CLEANUP(buf_free) struct buf text = { 0 };
+	const struct index_files files = index_files_of(page, mem);
 
 	*out = (struct index_entries){ .at = arena_new_array(mem, struct index_entry, files.n),
 				       .malformed = arena_new_array(mem, struct ulid, files.n) };
-	for (size_t i = 0; i < files.n; i++) {
-		const char *key = folder_key(folder, files.at[i].name, mem);
-		struct index_entry *entry = &out->at[out->n];
-		bool found = true;
-		struct ulid id;
-
-		if (!archive_entry_id(files.at[i].name, &id))
-			continue;
-		if (!objects_get(a.objects, key, &text, &found, err) && err->code != ERR_CORRUPT)
+	for (size_t i = 0; i < files.n; i += revisions_at(files, i).n)
+		if (!read_entry(a, cid, revisions_at(files, i), mem, out, err))
 			return false;
-		if (index_entry_decode(buf_slice(&text), mem, entry, err) &&
-		    strcmp(key, entry_key(a, &entry->cid, &entry->id, mem)) == 0) {
-			entry->listed = listing_checksum(cid, files.at[i].name, text.len);
-			out->n++;
-		} else if (found) {
-			out->malformed[out->n_malformed++] = id;
-		}
-	}
 	return true;
 }
 

@@ -2,8 +2,9 @@
  * archive.h -- the files of one store in the off-site copy.
  *
  *	STORE/content/CID/   CAR files that name the root, and their manifest
- *	STORE/index/CID/     PIN.json for each pin
+ *	STORE/index/CID/     PIN.json for each pin, and PIN.REVISION.json after a change
  *	STORE/store/NAME/    a backup of the embedded store (sealed_store.h)
+ *	STORE/writer/        which installation writes these files (marks.h)
  */
 #pragma once
 
@@ -43,11 +44,28 @@ bool archive_survey_listed(struct archive a, const struct cid *cid, struct objec
 			   double share, struct arena *mem, struct archive_survey *out,
 			   struct err *err) MUST_CHECK;
 
-/* Writes the entry of a pin, and sets its `listed`. */
-bool archive_put_entry(struct archive a, struct index_entry *entry, struct err *err) MUST_CHECK;
-/* Deletes it. */
+struct index_file {
+	struct entry_name name;
+	uint64_t size;
+};
+
+struct index_files { /* of one CID, sorted by pin and revision */
+	struct index_file *at;
+	size_t n;
+};
+
+/* Lists the files of a CID's entries. */
+bool archive_list_index(struct archive a, const struct cid *cid, struct arena *mem,
+			struct index_files *out, struct err *err) MUST_CHECK;
+
+/* Writes the entry of a pin as the revision after those in `files`, and deletes those unless they are locked.  It
+ * sets the entry's `listed`. */
+bool archive_put_entry(struct archive a, struct index_entry *entry, struct index_files files,
+		       struct err *err) MUST_CHECK;
+
+/* Deletes a pin's files among `files`, the newest last. */
 bool archive_delete_entry(struct archive a, const struct cid *cid, const struct ulid *id,
-			  struct err *err) MUST_CHECK;
+			  struct index_files files, struct err *err) MUST_CHECK;
 
 struct index_entries {
 	struct index_entry *at;
@@ -61,7 +79,7 @@ bool archive_read_entries(struct archive a, const struct cid *cid, struct arena 
 			  struct index_entries *out, struct err *err) MUST_CHECK;
 
 /* The same for the files of an earlier listing. */
-bool archive_read_listed_entries(struct archive a, const struct cid *cid, struct object_page files,
+bool archive_read_listed_entries(struct archive a, const struct cid *cid, struct object_page page,
 				 struct arena *mem, struct index_entries *out,
 				 struct err *err) MUST_CHECK;
 

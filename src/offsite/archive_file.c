@@ -1,31 +1,54 @@
 #include "offsite/archive_file.h"
 
 #include <endian.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #define PART_HASH_DIGITS 16
+#define ENTRY_NAME_BYTES (ULID_TEXT_MAX + sizeof(".4294967295.json"))
 
-/* NUMBER-HASH.car, or the manifest. */
+/* NUMBER-HASH.car, or a manifest. */
 static bool is_content_name(const char *name)
 {
 	const char *hash = name + strspn(name, "0123456789");
 
 	if (hash == name || *hash != '-')
-		return strcmp(name, MANIFEST_NAME) == 0;
+		return strcmp(name, MANIFEST_NAME) == 0 || strcmp(name, SECOND_MANIFEST_NAME) == 0;
 	hash++;
 	return strspn(hash, "0123456789abcdef") == PART_HASH_DIGITS &&
 	       strcmp(hash + PART_HASH_DIGITS, ".car") == 0;
 }
 
-bool archive_entry_id(const char *name, struct ulid *out)
+static void format_entry_name(struct entry_name name, char out[ENTRY_NAME_BYTES])
 {
-	struct slice rest = slice_str(name);
-	const struct slice id = slice_cut(&rest, '.');
-	char text[ULID_TEXT_MAX];
+	char id[ULID_TEXT_MAX];
 
-	if (!slice_eq_str(rest, "json") || !ulid_parse(id, out, &(struct err){ 0 }))
+	ulid_text(&name.id, id);
+	if (name.revision == 0)
+		(void)snprintf(out, ENTRY_NAME_BYTES, "%s.json", id);
+	else
+		(void)snprintf(out, ENTRY_NAME_BYTES, "%s.%" PRIu32 ".json", id, name.revision);
+}
+
+bool entry_name_parse(const char *name, struct entry_name *out)
+{
+	const char *dot = strchr(name, '.');
+	char canonical[ENTRY_NAME_BYTES];
+
+	if (!dot || !ulid_parse(SLICE_OF(name, (size_t)(dot - name)), &out->id, &(struct err){ 0 }))
 		return false;
-	ulid_text(out, text);
-	return slice_eq_str(id, text);
+	out->revision = (uint32_t)strtoul(dot + 1, NULL, 10);
+	format_entry_name(*out, canonical);
+	return strcmp(name, canonical) == 0;
+}
+
+const char *entry_name_text(struct entry_name name, struct arena *mem)
+{
+	char text[ENTRY_NAME_BYTES];
+
+	format_entry_name(name, text);
+	return arena_printf(mem, "%s", text);
 }
 
 bool archive_file_in(bool is_index, struct object_entry entry, struct archive_file *out)
@@ -42,7 +65,7 @@ bool archive_file_in(bool is_index, struct object_entry entry, struct archive_fi
 				      .is_in_index = is_index };
 	if (!cid_parse(folder, &out->cid, NULL, &(struct err){ 0 }))
 		return false;
-	out->is_stray = is_index ? !archive_entry_id(out->name, &(struct ulid){ 0 })
+	out->is_stray = is_index ? !entry_name_parse(out->name, &(struct entry_name){ 0 })
 				 : !is_content_name(out->name);
 	return slice_eq(folder, SLICE_OF(text, cid_text(&out->cid, 0, text)));
 }

@@ -14,8 +14,10 @@
 #define ARCHIVE_INDEX   "index"
 #define ARCHIVE_STORE   "store"
 
-/* It sorts after the parts, so objects_delete_all() deletes it first. */
-#define MANIFEST_NAME "manifest.json"
+/* They sort after the parts, so objects_delete_all() deletes them first.  The second one supersedes a locked
+ * manifest that is malformed or has only the root block. */
+#define MANIFEST_NAME        "manifest.json"
+#define SECOND_MANIFEST_NAME "manifest.2.json"
 
 struct archive_file {
 	struct cid cid;
@@ -31,8 +33,15 @@ bool archive_file_in(bool is_index, struct object_entry entry, struct archive_fi
 /* The same for a path below the store's folder.  False for all other files there. */
 bool archive_file_parse(struct object_entry entry, struct archive_file *out);
 
-/* Whether the name is that of an entry of the index, and of which pin. */
-bool archive_entry_id(const char *name, struct ulid *out);
+struct entry_name { /* of a file in the index: PIN.json, or PIN.REVISION.json */
+	struct ulid id;
+	uint32_t revision; /* the highest one of a pin counts */
+};
+
+/* False unless it is the name of an entry. */
+bool entry_name_parse(const char *name, struct entry_name *out);
+
+const char *entry_name_text(struct entry_name name, struct arena *mem);
 
 /* The checksum of one file. */
 uint32_t listing_checksum(const struct cid *cid, const char *name, uint64_t size);

@@ -136,7 +136,7 @@ bool writer_mark_decode(struct slice text, struct arena *mem, struct writer_mark
 	if (!decode(mark_fields, text, mem, &mark, err))
 		return err_wrap(err, "the writer's mark is malformed");
 	if (!owner_valid(slice_str(mark.host)))
-		mark.host = "an unknown host";
+		mark.host = UNKNOWN_HOST;
 	*out = mark;
 	return true;
 }

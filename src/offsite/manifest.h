@@ -35,7 +35,7 @@ struct index_entry { /* one pin */
 	struct slice owner, name;
 	struct slice_list zones;
 	int64_t ended_at; /* 0: it has not ended */
-	uint32_t listed;  /* the listing_checksum() of its file, which does not contain it */
+	uint32_t listed; /* the sum of listing_checksum() over its files, which do not contain it */
 };
 
 /* As for a manifest. */
@@ -43,7 +43,7 @@ struct slice index_entry_encode(const struct index_entry *entry, struct arena *m
 bool index_entry_decode(struct slice text, struct arena *mem, struct index_entry *out,
 			struct err *err) MUST_CHECK;
 
-#define WRITER_MARK "writer.json" /* in the store's folder */
+#define UNKNOWN_HOST "an unknown host"
 
 struct writer_mark {     /* which installation writes the store's files */
 	uint64_t epoch;  /* of its last restore, which tells it from the others (service/holds.h) */

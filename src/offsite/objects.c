@@ -84,12 +84,28 @@ bool objects_may_write(const struct objects *o, struct err *err)
 	       (!o->options.may_write || o->options.may_write(o->options.may_write_ctx, err));
 }
 
+/* An earlier attempt may have arrived without its reply.  Without a match, the lock stays the error. */
+static bool has_bytes(struct objects *o, const char *key, struct slice bytes, struct err *err)
+{
+	CLEANUP(buf_free) struct buf stored = { 0 };
+	struct err why;
+	bool found;
+
+	if (objects_get(o, key, &stored, &found, &why))
+		return found && slice_eq(buf_slice(&stored), bytes);
+	*err = why;
+	return false;
+}
+
 bool objects_put(struct objects *o, const char *key, struct slice bytes,
 		 const struct digest *sha256, struct err *err)
 {
 	if (bytes.len > OBJECT_MAX)
 		return err_set(err, ERR_TOO_MUCH, "an object would be larger than 64 MiB");
-	return objects_may_write(o, err) && o->ops->put(o, key, bytes, sha256, err);
+	if (!objects_may_write(o, err))
+		return false;
+	return o->ops->put(o, key, bytes, sha256, err) ||
+	       (object_is_locked(err) && has_bytes(o, key, bytes, err));
 }
 
 bool objects_get(struct objects *o, const char *key, struct buf *out, bool *found, struct err *err)

@@ -50,7 +50,13 @@ bool objects_identify(struct objects *o, bool was_used, uint32_t *id, struct err
 /* Whether the last request has failed in a way that a patient call would wait for. */
 bool objects_are_pausing(const struct objects *o);
 
-/* `sha256` is that of the bytes, or NULL. */
+/* Whether a write or a deletion has failed because the object is still locked. */
+static inline bool object_is_locked(const struct err *err)
+{
+	return err->cause == ERR_CAUSE_OBJECT_LOCKED;
+}
+
+/* `sha256` is that of the bytes, or NULL.  It succeeds if a locked object has these bytes already. */
 bool objects_put(struct objects *o, const char *key, struct slice bytes,
 		 const struct digest *sha256, struct err *err) MUST_CHECK;
 

@@ -62,11 +62,9 @@ bool part_writer_flush(struct part_writer *w, struct err *err)
 }
 
 /* Rule R23: a success status does not prove that the bucket has kept an object. */
-static bool confirm(struct part_writer *w, const struct manifest *manifest, size_t manifest_size,
+static bool confirm(struct part_writer *w, const struct manifest *manifest, struct part own,
 		    struct err *err)
 {
-	const struct part own = { .name = MANIFEST_NAME, .size = manifest_size };
-
 	if (!objects_list_all(w->folder.objects, w->folder.path, w->mem, &w->written, err))
 		return false;
 	for (size_t i = 0; i <= manifest->n_parts; i++) {
@@ -80,18 +78,54 @@ static bool confirm(struct part_writer *w, const struct manifest *manifest, size
 	return true;
 }
 
+static bool put_manifest(struct part_writer *w, const struct manifest *manifest, const char *name,
+			 struct err *err)
+{
+	const struct slice text = manifest_encode(manifest, w->mem);
+
+	return objects_put(w->folder.objects, folder_key(w->folder, name, w->mem), text, NULL,
+			   err) &&
+	       confirm(w, manifest, (struct part){ .name = name, .size = text.len }, err);
+}
+
+/* The manifest is zeroed if the file is missing or malformed. */
+static bool read_manifest_file(struct folder folder, const char *name, struct arena *mem,
+			       struct manifest *out, struct err *err)
+{
+	CLEANUP(buf_free) struct buf text = { 0 };
+	bool found;
+
+	*out = (struct manifest){ 0 };
+	if (!objects_get(folder.objects, folder_key(folder, name, mem), &text, &found, err))
+		return false;
+	return !found || manifest_decode(buf_slice(&text), mem, out, err);
+}
+
+/* Only then do readers look for a second manifest, so a whole DAG costs them no further request. */
+static bool may_be_superseded(bool is_read, const struct manifest *first, const struct err *why)
+{
+	if (!is_read)
+		return why->code == ERR_CORRUPT;
+	return first->cid.len > 0 && first->mode == PIN_DIRECT;
+}
+
 bool part_writer_finish(struct part_writer *w, struct manifest *manifest, struct err *err)
 {
-	struct slice text;
+	struct manifest first;
+	struct err why;
+	bool is_read;
 
 	if (!part_writer_flush(w, err) || !await_part(w, err))
 		return false;
 	manifest->parts = (void *)w->parts.ptr;
 	manifest->n_parts = w->parts.len / sizeof(struct part);
-	text = manifest_encode(manifest, w->mem);
-	return objects_put(w->folder.objects, folder_key(w->folder, MANIFEST_NAME, w->mem), text,
-			   NULL, err) &&
-	       confirm(w, manifest, text.len, err);
+	if (put_manifest(w, manifest, MANIFEST_NAME, err))
+		return true;
+	if (!object_is_locked(err))
+		return false;
+	is_read = read_manifest_file(w->folder, MANIFEST_NAME, w->mem, &first, &why);
+	return may_be_superseded(is_read, &first, &why) &&
+	       put_manifest(w, manifest, SECOND_MANIFEST_NAME, err);
 }
 
 void part_writer_close(struct part_writer *w)
@@ -106,14 +140,20 @@ void part_writer_close(struct part_writer *w)
 bool folder_read_manifest(struct folder folder, struct arena *mem, struct manifest *out,
 			  struct err *err)
 {
-	CLEANUP(buf_free) struct buf text = { 0 };
-	bool found;
+	const bool is_read = read_manifest_file(folder, MANIFEST_NAME, mem, out, err);
+	struct manifest second;
+	struct err why;
 
-	*out = (struct manifest){ 0 };
-	if (!objects_get(folder.objects, folder_key(folder, MANIFEST_NAME, mem), &text, &found,
-			 err))
+	if (!may_be_superseded(is_read, out, err))
+		return is_read;
+	if (!read_manifest_file(folder, SECOND_MANIFEST_NAME, mem, &second, &why)) {
+		*err = why;
 		return false;
-	return !found || manifest_decode(buf_slice(&text), mem, out, err);
+	}
+	if (second.n_parts == 0)
+		return is_read;
+	*out = second;
+	return true;
 }
 
 bool folder_read_part(struct folder folder, const struct part *part, struct buf *out,

@@ -133,9 +133,12 @@ static bool judge_reply(const struct s3_call *call, struct fetch_reply *reply, s
 	if (reply->status / 100 == 2 || (call->found && is_missing))
 		return true;
 	reply->is_transient |= s3_error_is_transient(reply->status, error);
-	return err_set(err, ERR_UNAVAILABLE, "the bucket answers %s with HTTP status %ld%s%s%s%s",
-		       call->method, reply->status, *error.code ? ": " : "", error.code,
-		       *error.message ? ": " : "", error.message);
+	err_set(err, ERR_UNAVAILABLE, "the bucket answers %s with HTTP status %ld%s%s%s%s",
+		call->method, reply->status, *error.code ? ": " : "", error.code,
+		*error.message ? ": " : "", error.message);
+	if (s3_error_is_lock(error))
+		err->cause = ERR_CAUSE_OBJECT_LOCKED;
+	return false;
 }
 
 static enum s3_failure failure_of(const struct objects *o, const struct fetch_reply *reply)
@@ -194,7 +197,7 @@ bool s3_send(struct objects *o, const struct s3_call *call, struct err *err)
 			(void)note_outcome(o, true);
 			return true;
 		}
-		attempt.failure = failure_of(o, &reply);
+		attempt.failure = object_is_locked(err) ? S3_REFUSED : failure_of(o, &reply);
 		others_since = note_outcome(o, reply.status > 0 && attempt.failure <= S3_DENIED);
 		if (attempt.made == 1)
 			failing_since = others_since ? others_since : mono_us();

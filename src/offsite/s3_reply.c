@@ -2,6 +2,7 @@
 
 #include <expat.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/alloc.h"
 
@@ -151,6 +152,17 @@ struct s3_error s3_error_parse(struct slice xml, struct arena *mem)
 
 	(void)read_xml(xml, take_error, &r);
 	return r.error;
+}
+
+bool s3_error_is_lock(struct s3_error error)
+{
+	static const char *const codes[] = { "ObjectLockedByBucketPolicy", "RetentionPolicyNotMet",
+					     "ObjectUnderActiveHold" };
+
+	for (size_t i = 0; i < ARRAY_LEN(codes); i++)
+		if (strcasecmp(error.code, codes[i]) == 0)
+			return true;
+	return false;
 }
 
 bool s3_error_is_transient(long status, struct s3_error error)

@@ -19,5 +19,8 @@ struct s3_error {
 /* It accepts any body. */
 struct s3_error s3_error_parse(struct slice xml, struct arena *mem);
 
+/* Whether a lock without versions, as R2 and Google Cloud Storage have, protects the object. */
+bool s3_error_is_lock(struct s3_error error);
+
 /* Whether Amazon's documentation says to repeat the request. */
 bool s3_error_is_transient(long status, struct s3_error error);

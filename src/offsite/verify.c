@@ -8,7 +8,7 @@
 
 struct listed_entry {
 	struct listed_entry *next;
-	struct ulid id;
+	struct entry_name name;
 	uint64_t size;
 };
 
@@ -178,12 +178,10 @@ static bool matches_record(const struct task *task, const struct offsite_record 
 static struct object_page entry_files(const struct listed_entry *entry, struct arena *mem)
 {
 	struct object_page files = { 0 };
-	char id[ULID_TEXT_MAX];
 
 	for (; entry; entry = entry->next) {
-		ulid_text(&entry->id, id);
 		object_page_add(&files,
-				(struct object_entry){ .name = arena_printf(mem, "%s.json", id),
+				(struct object_entry){ .name = entry_name_text(entry->name, mem),
 						       .size = entry->size },
 				mem);
 	}
@@ -244,7 +242,7 @@ static void take_entry(struct verification *v, const struct archive_file *file)
 	struct listed_entry entry = { .size = file->size };
 	struct listed_cid *listed;
 
-	if (!archive_entry_id(file->name, &entry.id))
+	if (!entry_name_parse(file->name, &entry.name))
 		return;
 	listed = map_ensure(&v->cids, cid_slice(&file->cid), sizeof(*listed));
 	entry.next = listed->entries;

@@ -46,6 +46,7 @@ struct offsite_record { /* of a CID; all zero if there is none */
 	uint64_t bytes;
 	uint32_t listed; /* the checksum of the parts and the manifest */
 	bool is_extra; /* it was first written while its owner was over the limit, and nobody within it has pinned it since */
+	int64_t locked_at;        /* when the bucket's lock last refused a deletion; 0: never */
 	struct offsite_pin *pins; /* sorted by id */
 	size_t n_pins;
 };

@@ -102,7 +102,7 @@ struct keeper {
 	struct offsite_status
 		status; /* only the members that are not derived when it is published */
 	struct offsite_tally tally;
-	struct err place_error, work_error, backup_error, check_error, mark_error;
+	struct err place_error, work_error, backup_error, check_error, mark_error, prune_error;
 	char other_writer[OWNER_MAX + 1]; /* its host; empty: there is none */
 	/* How often the mark has put the files in doubt, and that count at the start of the comparison that is ending and of
 	 * the last that has ended. */

@@ -25,7 +25,7 @@ struct mark_watch { /* of one process; zeroed at first */
 };
 
 struct mark_view {
-	struct writer_mark found; /* zeroed if it is missing or malformed */
+	struct writer_mark found; /* the newest; zeroed if there is none */
 	struct writer_mark
 		source; /* the last of a store that has moved into this one; zeroed if there is none */
 	uint64_t epoch;           /* of this installation */

@@ -1,5 +1,8 @@
 #include "role/offsite/plan.h"
 
+#include <stdlib.h>
+
+#include "base/clock.h"
 #include "model/lost_found.h"
 
 #define INDEXED_AS_ENDED 1
@@ -175,6 +178,17 @@ static void plan_open(const struct offsite_view *v, const struct offsite_request
 	plan->waits_since = r->copied_at;
 }
 
+static bool is_expired(const struct offsite_view *v, const struct offsite_pin *pin)
+{
+	return v->may_delete && pin->ended_at != 0 && v->now_us - pin->ended_at >= v->keep_us;
+}
+
+/* A locked file cannot tell when its lock ends, so a refused deletion is tried again each day. */
+static bool awaits_lock(const struct offsite_view *v)
+{
+	return v->record.locked_at != 0 && llabs(v->now_us - v->record.locked_at) < US_PER_DAY;
+}
+
 /* The period starts when the end is first seen, because the clock that has dated the record may have been wrong. */
 static void plan_ended(const struct offsite_view *v, struct offsite_pin pin,
 		       const struct offsite_request *ended, struct offsite_plan *plan)
@@ -188,14 +202,12 @@ static void plan_ended(const struct offsite_view *v, struct offsite_pin pin,
 		plan->orphans[plan->n_orphans++] = pin;
 	else if (pin.ended_at == 0 && v->trusts_clock)
 		pin.ended_at = v->now_us;
+	/* A deletion that a lock has interrupted must not be undone, or it would be locked anew. */
+	if (pin.indexed == INDEXED_BUT_LOST && v->record.locked_at != 0 && is_expired(v, &pin))
+		pin.indexed = 0;
 	if (pin.ended_at != 0 && pin.indexed != 0)
 		update_entry(v, &pin, r, plan);
 	plan->record.pins[plan->record.n_pins++] = pin;
-}
-
-static bool is_expired(const struct offsite_view *v, const struct offsite_pin *pin)
-{
-	return v->may_delete && pin->ended_at != 0 && v->now_us - pin->ended_at >= v->keep_us;
 }
 
 int64_t offsite_extra_ended_at(const struct offsite_record *record)
@@ -267,6 +279,8 @@ static void plan_deletions(const struct offsite_view *v, struct offsite_plan *pl
 		is_needed |=
 			!is_expired(v, &record->pins[i]) && record->pins[i].mode >= record->mode;
 	}
+	if (awaits_lock(v))
+		return;
 	if (v->only_reads || v->delays_deletions) {
 		plan->has_delayed_deletion = has_expired && !v->only_reads;
 		return;

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/clock.h"
 #include "base/rand.h"
 #include "model/lost_found.h"
 #include "role/offsite/census.h"
@@ -379,6 +380,26 @@ static void an_entry_without_a_copy_is_supplied_unless_it_is_denied(void **state
 	assert_false(plan_of(&s).supplies_entries);
 }
 
+static void a_locked_deletion_waits_a_day_and_is_not_undone(void **state UNUSED)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct offsite_plan plan;
+	struct scene s;
+
+	set_up(&s, FILES_WHOLE, mem);
+	s.view.n_requests = 0;
+	s.pin.ended_at = NOW - KEEP;
+	s.view.record = offsite_with_index(s.view.record, NULL, 0, mem);
+	assert_true(plan_of(&s).deletes);
+	s.view.record.locked_at = NOW;
+	plan = plan_of(&s);
+	assert_false(offsite_plan_has_work(&plan));
+	s.view.now_us = NOW + US_PER_DAY;
+	assert_true(plan_of(&s).deletes);
+	s.view.record.locked_at = NOW + 365 * US_PER_DAY; /* by a clock that was ahead */
+	assert_true(plan_of(&s).deletes);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -386,6 +407,7 @@ int main(void)
 		cmocka_unit_test(a_root_block_does_not_cover_a_recursive_pin),
 		cmocka_unit_test(files_go_only_after_a_recorded_end_and_the_period),
 		cmocka_unit_test(a_clock_in_doubt_starts_no_period),
+		cmocka_unit_test(a_locked_deletion_waits_a_day_and_is_not_undone),
 		cmocka_unit_test(a_plan_that_was_carried_out_leaves_nothing_to_index_or_count),
 		cmocka_unit_test(a_direct_pin_neither_keeps_nor_pays_for_the_dag_of_another),
 		cmocka_unit_test(a_lost_entry_is_written_again_although_no_node_has_the_pin),

@@ -24,7 +24,8 @@ static bool delete_old_backups(struct keeper *k, struct arena *mem, struct err *
 			continue;
 		if (!keeper_may_delete(k, err))
 			return err->code == ERR_CANCELED; /* the next backup deletes it */
-		if (!objects_delete_all(k->objects, list.at[i].folder.path, err))
+		if (!objects_delete_all(k->objects, list.at[i].folder.path, err) &&
+		    !object_is_locked(err)) /* likewise, once its lock has ended */
 			return false;
 	}
 	return true;

@@ -12,7 +12,8 @@ struct visit {
 	char text[CID_TEXT_MAX];
 	struct arena *mem;
 	unsigned job_flags;
-	bool keeps_order; /* a removal that must wait */
+	bool keeps_order;  /* a removal that must wait */
+	bool has_met_lock; /* in a deletion that nobody has ordered */
 	struct inspection seen;
 	uint32_t stamp;             /* when the visit began */
 	struct object_page present; /* the parts that need not be written */
@@ -169,17 +170,43 @@ static bool write_content(struct visit *v, struct err *err)
 	return save(v, record, err) && inspect(v, err);
 }
 
+/* Returns false, for a deletion that has failed. */
+static bool note_lock(struct visit *v, const struct err *err)
+{
+	v->has_met_lock = object_is_locked(err);
+	return false;
+}
+
 static bool delete_expired(struct visit *v, struct err *err)
 {
 	const struct offsite_plan *plan = &v->seen.plan;
+	const struct archive archive = keeper_archive(v->keeper);
+	struct index_files files;
 
-	if (plan->n_expired > 0 && !keeper_may_delete(v->keeper, err))
+	if (plan->n_expired == 0)
+		return true;
+	if (!keeper_may_delete(v->keeper, err) ||
+	    !archive_list_index(archive, v->cid, v->mem, &files, err))
 		return false;
 	for (size_t i = 0; i < plan->n_expired; i++)
-		if (!archive_delete_entry(keeper_archive(v->keeper), v->cid, &plan->expired[i],
-					  err))
-			return false;
+		if (!archive_delete_entry(archive, v->cid, &plan->expired[i], files, err))
+			return note_lock(v, err);
 	return true;
+}
+
+/* Entries are the newest files.  They go first, so that a lock leaves the content whole. */
+static bool delete_unless_locked(struct visit *v, struct err *err)
+{
+	const struct offsite_record *record = &v->seen.plan.record;
+	const struct archive archive = keeper_archive(v->keeper);
+	struct index_files files;
+
+	if (!archive_list_index(archive, v->cid, v->mem, &files, err))
+		return false;
+	for (size_t i = 0; i < record->n_pins; i++)
+		if (!archive_delete_entry(archive, v->cid, &record->pins[i].id, files, err))
+			return note_lock(v, err);
+	return archive_delete(archive, v->cid, err) || note_lock(v, err);
 }
 
 /* A listing for each new entry would cost a request, so only the repair of a difference is confirmed. */
@@ -205,16 +232,40 @@ static bool confirm_entries(struct visit *v, struct err *err)
 	return true;
 }
 
+struct index_listing { /* made at most once for the entries of a visit */
+	struct index_files files;
+	bool is_made;
+};
+
+/* A first entry needs no listing, unless an earlier attempt has left a locked file. */
+static bool put_entry(struct visit *v, struct index_entry *entry, bool is_first,
+		      struct index_listing *listing, struct err *err)
+{
+	const struct archive archive = keeper_archive(v->keeper);
+
+	if (is_first && !listing->is_made) {
+		if (archive_put_entry(archive, entry, (struct index_files){ 0 }, err))
+			return true;
+		if (!object_is_locked(err))
+			return false;
+	}
+	if (!listing->is_made && !archive_list_index(archive, v->cid, v->mem, &listing->files, err))
+		return false;
+	listing->is_made = true;
+	return archive_put_entry(archive, entry, listing->files, err);
+}
+
 static bool write_index(struct visit *v, struct err *err)
 {
 	const struct offsite_plan *plan = &v->seen.plan;
+	struct index_listing listing = { 0 };
 
 	for (size_t i = 0; i < plan->n_entries; i++) {
 		struct offsite_pin *pin = offsite_record_pin(&plan->record, &plan->entries[i].id);
 
 		if (!pin) /* it has expired at once */
 			continue;
-		if (!archive_put_entry(keeper_archive(v->keeper), &plan->entries[i], err))
+		if (!put_entry(v, &plan->entries[i], pin->indexed == 0, &listing, err))
 			return false;
 		pin->indexed = index_fingerprint(&plan->entries[i]);
 		pin->listed = plan->entries[i].listed;
@@ -247,9 +298,12 @@ static bool delete_files(struct visit *v, bool is_ordered, struct err *err)
 	if (!keeper_may_delete(k, err) ||
 	    (wants_backup && !keeper_order_backup(k, is_ordered, err)))
 		return false;
-	if (!save_as_partial(v, v->seen.plan.record, err) ||
-	    !archive_delete(keeper_archive(k), v->cid, err) ||
-	    !save(v, (struct offsite_record){ 0 }, err))
+	if (!save_as_partial(v, v->seen.plan.record, err))
+		return false;
+	if (is_ordered ? !archive_delete(keeper_archive(k), v->cid, err)
+		       : !delete_unless_locked(v, err))
+		return false;
+	if (!save(v, (struct offsite_record){ 0 }, err))
 		return false;
 	log_info("deleted the off-site copy of %s", v->text);
 	pthread_mutex_lock(&k->lock);
@@ -303,6 +357,13 @@ static bool carry_out(struct visit *v, enum offsite_action order, struct err *er
 	return write_content(v, err) && write_index(v, err);
 }
 
+/* A lock that outlasts owner.keep_removed is no failure.  The record notes it, and what is left of the files. */
+static bool postpone_deletion(struct visit *v, struct err *err)
+{
+	v->seen.view.record.locked_at = keeper_wall_us(v->keeper);
+	return survey(v, false, err) && carry_out(v, ORDER_SCAN, err);
+}
+
 bool keeper_visit(struct keeper *k, const struct cid *cid, unsigned job_flags, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -314,7 +375,7 @@ bool keeper_visit(struct keeper *k, const struct cid *cid, unsigned job_flags, s
 	    !documents_get_record(&k->options.docs, offsite_order_name(key), mem, &order, NULL,
 				  err))
 		return false;
-	if (!carry_out(&v, order.action, err))
+	if (!carry_out(&v, order.action, err) && !(v.has_met_lock && postpone_deletion(&v, err)))
 		return false;
 	return v.keeps_order || order.action == ORDER_SCAN ||
 	       offsite_order_done(&k->options.docs, key, order.at, err);

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/log.h"
+#include "offsite/marks.h"
 #include "role/offsite/internal.h"
 #include "service/offsite_folder.h"
 #include "service/recovery.h"
@@ -11,15 +12,14 @@
 #define READ_US      US_PER_MIN
 #define TRUST_US     (3 * US_PER_MIN) /* in a reading; it is far below MARK_LAPSE_US */
 
-static const char *mark_key(const struct offsite_folder *folder, struct arena *mem)
+static struct archive marks_of(const struct keeper *k, const struct offsite_folder *folder)
 {
-	return arena_printf(mem, "%s/" WRITER_MARK, folder->name);
+	return (struct archive){ .objects = k->probes, .store_id = folder->name };
 }
 
 static bool read_view(struct keeper *k, const struct offsite_folder *folder, enum mark_need need,
 		      struct arena *mem, struct mark_view *out, struct err *err)
 {
-	CLEANUP(buf_free) struct buf text = { 0 };
 	struct holds holds;
 
 	*out = (struct mark_view){ .now_us = keeper_mono_us(k),
@@ -29,11 +29,8 @@ static bool read_view(struct keeper *k, const struct offsite_folder *folder, enu
 	if (!recovery_read(&k->options.docs, mem, &holds, err) ||
 	    !offsite_mark_reserved(k->options.docs.store, &out->reserved_serial, err))
 		return false;
-	if (!objects_get(k->probes, mark_key(folder, mem), &text, &(bool){ false }, err) &&
-	    err->code != ERR_CORRUPT)
+	if (!marks_read(marks_of(k, folder), mem, &out->found, err))
 		return false;
-	if (!writer_mark_decode(buf_slice(&text), mem, &out->found, err))
-		out->found = (struct writer_mark){ .host = "an unknown host" };
 	out->epoch = offsite_writer_id(k->options.docs.store, folder, holds.epoch);
 	out->source = (struct writer_mark){ .epoch = folder->source_writer,
 					    .serial = folder->source_serial };
@@ -46,26 +43,19 @@ static bool read_view(struct keeper *k, const struct offsite_folder *folder, enu
 	return true;
 }
 
-/* A mark that the bucket drops would look newly missing each minute, and no comparison would end. */
-static bool put_mark(struct keeper *k, const struct offsite_folder *folder,
-		     const struct writer_mark *mark, bool was_missing, struct arena *mem,
-		     struct err *err)
+/* The mark before the new one stays, because another server may just have listed it. */
+static void prune_marks(struct keeper *k, const struct offsite_folder *folder,
+			const struct mark_view *view)
 {
-	CLEANUP(buf_free) struct buf text = { 0 };
-	bool is_there = true;
+	struct err why;
+	const bool ok = marks_prune(marks_of(k, folder), view->found.serial, &why);
 
-	if (!objects_put(k->probes, mark_key(folder, mem), writer_mark_encode(mark, mem), NULL,
-			 err))
-		return false;
-	if (was_missing && !objects_get(k->probes, mark_key(folder, mem), &text, &is_there, err))
-		return false;
-	return is_there || err_set(err, ERR_UNAVAILABLE,
-				   "the bucket accepted " WRITER_MARK ", but does not have it");
+	keeper_report(k, "deletion of old marks", ok, &why, &k->prune_error);
 }
 
 /* The mark carries the doubt until a comparison has ended, through a restart and to another server. */
 static bool write_mark(struct keeper *k, const struct offsite_folder *folder,
-		       const struct mark_view *view, struct mark_step step, struct arena *mem)
+		       const struct mark_view *view, struct mark_step step)
 {
 	char host[256] = "";
 	struct writer_mark mark = { .epoch = view->epoch, .serial = step.serial, .host = host };
@@ -79,14 +69,18 @@ static bool write_mark(struct keeper *k, const struct offsite_folder *folder,
 		(view->has_lease ? keeper_has_doubts(k) : view->found.needs_comparison);
 	pthread_mutex_unlock(&k->lock);
 	k->has_written = false;
+	/* A mark that the bucket drops would look newly missing each minute, and no comparison would end. */
 	ok = offsite_mark_reserve(k->options.docs.store, mark.serial, &why) &&
-	     put_mark(k, folder, &mark, view->found.serial == 0, mem, &why);
+	     marks_write(marks_of(k, folder), &mark,
+			 view->found.serial + 1 != mark.serial || view->found.serial == 0, &why);
 	if (view->has_lease || ok)
 		keeper_report(k, MARK_SUBJECT, ok, &why, &k->mark_error);
 	if (ok)
 		mark_note_written(&k->writer.watch, &mark, keeper_mono_us(k));
 	else
 		mark_note_failure(&k->writer.watch, keeper_mono_us(k));
+	if (ok && view->found.serial > 0)
+		prune_marks(k, folder, view);
 	return ok;
 }
 
@@ -136,7 +130,7 @@ static bool tend_mark(struct keeper *k, enum mark_need need, struct err *err)
 		k->writer.watch.has_seen &= k->writer.watch.is_yielding;
 	k->writer.had_lease = view.has_lease;
 	step = mark_decide(&k->writer.watch, &view);
-	is_written = step.action == MARK_WRITE && write_mark(k, &folder, &view, step, mem);
+	is_written = step.action == MARK_WRITE && write_mark(k, &folder, &view, step);
 	if (step.action != MARK_WRITE && need != MARK_TO_READ)
 		keeper_report(k, MARK_SUBJECT, true, &(struct err){ 0 }, &k->mark_error);
 	is_own = !k->writer.watch.is_yielding;

@@ -4,6 +4,7 @@ system_tests += {
     'suites': ['once', 'more']},
   'offsite_pauses': {'run': [files('offsite_bucket_test.py'), 'Pauses'], 'suites': ['once', 'more']},
   'offsite_timeouts': {'run': [files('offsite_bucket_test.py'), 'Timeouts'], 'suites': ['once', 'full']},
+  'offsite_locks': {'run': [files('offsite_lock_test.py'), 'R2', 'Google', 'Versions'], 'suites': ['once', 'more']},
   'offsite_move': {'run': [files('offsite_move_test.py'), 'Whole', 'Rehearsal', 'Merge'], 'suites': ['once', 'more']},
   'offsite_retries': {'run': [files('offsite_retries_test.py'), 'Retries'], 'suites': ['once', 'more']},
   'offsite_retries_remote': {'run': [files('offsite_retries_test.py'), 'RemoteRetries'], 'suites': ['once', 'full']},

@@ -151,9 +151,9 @@ class DroppedParts(OffsiteStory):
         self.offline("offsite", "check")
 
     def test_a_dropped_entry_or_mark_fails_the_sync(self):
-        self.place.drops = lambda key: key.endswith("writer.json")
+        self.place.drops = lambda key: "/writer/" in key
         self.serve()
-        self.assertIn("writer.json", self.sync(code=1)["error"])
+        self.assertIn("accepted the mark", self.sync(code=1)["error"])
         self.place.drops = lambda key: "/index/" in key
         pin = self.add()
         until(lambda: self.state(pin) == "written", "the entry is sent")
@@ -162,7 +162,7 @@ class DroppedParts(OffsiteStory):
     def test_a_takeover_that_the_bucket_refuses_names_the_reason(self):
         self.serve()
         self.sync()
-        self.place.write(next(key for key in self.place.keys() if "writer" in key), b'{"epoch":7,"serial":9}')
+        self.place.write(f"{self.marks()[0].rpartition('/')[0]}/{99:019}-{7:016}.json", b'{"epoch":7,"serial":99}')
         self.place.before = lambda method, _: method == "PUT" and (403, "AccessDenied")
         self.assertIn("AccessDenied", self.p.cli("offsite", "sync", "--take-over", code=1).stderr)
 

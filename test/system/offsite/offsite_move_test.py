@@ -49,10 +49,9 @@ class Rehearsal(Moves):
     def test_a_source_that_runs_again_keeps_the_folder(self):
         source, _ = self.leave_source()
         production, copy = self.p, shutil.copytree(source, self.home / "copy")
-        [key] = (key for key in self.place.keys() if key.endswith("writer.json"))
-        mark = self.place.read(key)
+        mark = self.marks()[-1]
         production.start()
-        until(lambda: self.place.read(key) != mark, "the start renews the mark")
+        until(lambda: self.marks()[-1] != mark, "the start renews the mark")
         p = servers.Pinfold(self.home / "test", [self.fake().url], config=str(self.config)).start()
         self.addCleanup(p.stop)
         p.cli("migrate", "--from-store", copy, "--skip-missing-nodes")

@@ -70,7 +70,7 @@ class Rules(OffsiteStory):
         later = self.add()
         self.sync()
         self.assertEqual([self.state(pin) for pin in (inside, outside, later)], ["written", "other_zone", "left_out"])
-        self.assertEqual(len(self.place.keys()), 2 + len(self.files(inside)))
+        self.assertEqual(len(self.place.keys()), 1 + len(self.marks()) + len(self.files(inside)))
         self.assertLessEqual({"offsite_other_zone", "offsite_no_backup"}, set(attention(p)))
         p.cli("owner", "set", "admin", "--offsite", "on")
         until(lambda: self.state(later) == "written", "the owner's content is written")
@@ -317,7 +317,7 @@ class Rclone(Basics, FireDrill):
         self.sync()
 
         def kill(method, path):
-            step = method, re.sub(r"/store/.*\.", "/store/", path)
+            step = method, re.sub(r"/(store|writer)/.*\.", r"/\1/", path)
             if method != "GET" and step not in seen:
                 seen.add(step)
                 p.kill()

@@ -198,7 +198,7 @@ class Writers(OffsiteStory):
         return max(int(key.split("/")[2][:8]) for key in self.place.keys() if "/store/" in key and "manifest" in key)
 
     def contents(self):
-        return {key: self.place.read(key) for key in self.place.keys() if not key.endswith("writer.json")}
+        return {key: self.place.read(key) for key in self.place.keys() if "/writer/" not in key}
 
     def test_a_rehearsal_only_reads_until_a_command_and_production_takes_the_copy_back(self):
         production, pin, removed = self.serve(), self.add(), self.add()
@@ -241,9 +241,8 @@ class Writers(OffsiteStory):
         clock.sleep(70, 10)
         clock.jump(-365 * DAY)
         self.assertTrue(is_reading())
-        mark = next(key for key in self.place.keys() if key.endswith("writer.json"))
-        last = self.place.read(mark)
-        while self.place.read(mark) == last:
+        last = self.marks()[-1]
+        while self.marks()[-1] == last:
             clock.step(10)
         production.kill()
         clock.sleep(580, 10)

@@ -13,6 +13,7 @@ from xml.sax.saxutils import escape
 
 ACCESS_KEY, SECRET_KEY = "test-access", "test/secret+key"
 SLOW_DOWN = 503, "SlowDown"
+R2_LOCK, GOOGLE_LOCK = (409, "ObjectLockedByBucketPolicy"), (403, "RetentionPolicyNotMet")
 PAGE = 1000
 
 
@@ -76,6 +77,7 @@ class FakeBucket(http.server.ThreadingHTTPServer):
         self.credentials = {ACCESS_KEY: (SECRET_KEY, None)}  # the secret and any session token
         self.expired = set()  # of access keys
         self.has_object_lock = self.is_in_host = False
+        self.lock, self.locked = None, set()  # the error of a lock without versions, and the keys that it protects
         self.latency = 0
         self.url = f"http://127.0.0.1:{self.server_port}/pins/copy"
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -107,6 +109,8 @@ class FakeBucket(http.server.ThreadingHTTPServer):
         self.puts.append(key)
         if not self.drops(key):
             self.objects[key] = body
+            if self.lock:
+                self.locked.add(key)
 
     def listing(self, query):
         prefix, rows = query.get("prefix", ""), {}
@@ -135,6 +139,8 @@ class FakeBucket(http.server.ThreadingHTTPServer):
             return 200, b"<ListAllMyBucketsResult/>"
         if bucket != "pins":
             raise S3Error(404, "NoSuchBucket")
+        if request.command != "GET" and key in self.locked:
+            raise S3Error(*self.lock)
         if request.command == "PUT":
             self.put(key, request.headers, body)
             return 200, b""

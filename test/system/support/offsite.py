@@ -167,6 +167,10 @@ class OffsiteStory(servers.Story):
     def files(self, pin, suffix=""):
         return [key for key in self.place.keys() if f"/{pin['cid']}/" in key and key.endswith(suffix)]
 
+    def marks(self):
+        """The files of the writer's mark, the newest last."""
+        return [key for key in self.place.keys() if "/writer/" in key and key.endswith(".json")]
+
     def flip(self, key):
         data = self.place.read(key)
         self.place.write(key, data[:-1] + bytes([data[-1] ^ 1]))
