@@ -43,6 +43,7 @@ enum err_cause {
 	ERR_CAUSE_CAR_MISMATCH = 7, /* a CAR does not start with the blocks that a client has */
 	ERR_CAUSE_OBJECT_LOCKED =
 		8,                /* a bucket's lock forbids an overwrite or a deletion for now */
+	ERR_CAUSE_WRONG_HASH = 9, /* a block was read whole, and does not match its CID */
 };
 
 struct err {

@@ -93,8 +93,7 @@ const struct command commands[] = {
 	{ "add", "PATH...", "Upload files and pin them.",
 	  "Each PATH becomes one pin, and - reads a file from stdin. The content is streamed to "
 	  "the nodes that will hold it. An upload that the server "
-	  "cannot take now is retried, unless it comes from a pipe."
-	  " --wait also waits until the upload has been verified, and fails if it is damaged.",
+	  "cannot take now is retried, unless it comes from a pipe.",
 	  cmd_add, 1, MANY, TO_SERVER,
 	  .options = { { "recursive", NULL, "Upload directories; -r for short." },
 		       { "hidden", NULL, "Include files whose names start with a dot; -H for short." },

@@ -37,7 +37,9 @@ static bool check_block(const struct cid *cid, struct slice block, struct err *e
 	if (block_matches(cid, block))
 		return true;
 	cid_text(cid, 0, text);
-	return err_set(err, ERR_CORRUPT, "its block %s does not match its hash", text);
+	err_set(err, ERR_CORRUPT, "its block %s does not match its hash", text);
+	err->cause = ERR_CAUSE_WRONG_HASH;
+	return false;
 }
 
 bool block_stream_open(struct block_stream *s, struct node_link *link, const struct cid *root,

@@ -89,15 +89,7 @@ struct removal {
 	bool is_in_use; /* by a pin or by MFS */
 	bool is_stuck;  /* the failure will not pass by itself */
 	struct cid mfs_root;
-	const char *refusal; /* of block/rm */
 };
-
-static bool ask(struct removal *r, const char *command, const struct cid *cid, kubo_object_fn *each,
-		struct err *err)
-{
-	return node_ask(r->link, arena_printf(r->mem, "%s%s", command, cid_string(cid).text),
-			ROOT_PIN_IDLE_US, each, r, err);
-}
 
 static bool find_pin_of(struct removal *r, const struct cid *cid, struct err *err)
 {
@@ -106,7 +98,10 @@ static bool find_pin_of(struct removal *r, const struct cid *cid, struct err *er
 
 	if (r->is_in_use)
 		return true;
-	r->is_in_use = ask(r, "pin/ls?offline=true&type=all&arg=", cid, NULL, err);
+	r->is_in_use = node_ask(r->link,
+				arena_printf(r->mem, "pin/ls?offline=true&type=all&arg=%s",
+					     cid_string(cid).text),
+				ROOT_PIN_IDLE_US, NULL, NULL, err);
 	if (r->is_in_use)
 		return true;
 	if (err->code != ERR_INVALID ||
@@ -170,16 +165,6 @@ static bool find_in_mfs(struct removal *r, struct err *err)
 	       err_wrap(err, "cannot search the node's MFS");
 }
 
-/* Kubo reports a failure in this line, with status 200. */
-static void take_result(void *removal, const json_t *object)
-{
-	const char *error = json_string_value(json_object_get(object, "Error"));
-	struct removal *r = removal;
-
-	if (error && *error)
-		r->refusal = arena_printf(r->mem, "%s", error);
-}
-
 static bool remove_from_node(struct removal *r, struct err *err)
 {
 	uint32_t sharer;
@@ -200,10 +185,8 @@ static bool remove_from_node(struct removal *r, struct err *err)
 		return false;
 	if (r->is_in_use)
 		return true;
-	if (!ask(r, NODE_REMOVE_BLOCK, &r->cid, take_result, err))
+	if (!root_remove_block(r->link, &r->cid, err))
 		return false;
-	if (r->refusal)
-		return err_set(err, ERR_UNAVAILABLE, "block/rm: %s", r->refusal);
 	log_info("node %" PRIu32 " has deleted the denied block %s of a refused upload", r->peer_no,
 		 cid_string(&r->cid).text);
 	return true;

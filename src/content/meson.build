@@ -28,6 +28,7 @@ content = declare_dependency(
     'push.c',
     'resolve.c',
     'root_pin.c',
+    'rotten_blocks.c',
     'stored.c',
     'targets.c',
     'traffic_meter.c',

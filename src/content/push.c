@@ -1,5 +1,7 @@
 #include "content/push.h"
 
+#include <assert.h>
+
 #include "base/alloc.h"
 #include "content/lag.h"
 
@@ -179,6 +181,20 @@ bool push_write(struct push *p, struct slice bytes, bool last, struct err *err)
 	pthread_mutex_unlock(&p->lock);
 	pthread_cond_broadcast(&p->changed);
 	return ok && (!last || targets_await(p->targets, err) == STEP_DONE);
+}
+
+bool push_can_repeat(const struct push *p)
+{
+	return p->has_ended && p->written <= p->size;
+}
+
+bool push_repeat(struct push *p, struct target *t)
+{
+	assert(push_can_repeat(p) && t->state == TARGET_ACTIVE);
+	pthread_mutex_lock(&p->lock);
+	p->readers[t->index].sent = 0;
+	pthread_mutex_unlock(&p->lock);
+	return import(t, p) == STEP_DONE;
 }
 
 struct push_totals push_totals(const struct push *p)

@@ -17,6 +17,12 @@ struct push *push_start(struct targets *targets, const struct kubo_request *requ
  * after a failure. */
 bool push_write(struct push *p, struct slice bytes, bool last, struct err *err) MUST_CHECK;
 
+/* Whether the ring still has the whole body of a push that has succeeded. */
+bool push_can_repeat(const struct push *p);
+
+/* Sends that body to an active target again.  A failure is in t->why. */
+bool push_repeat(struct push *p, struct target *t) MUST_CHECK;
+
 /* What a push that has succeeded has stored. */
 struct push_totals push_totals(const struct push *p);
 

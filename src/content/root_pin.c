@@ -93,6 +93,28 @@ bool root_has_block(struct node_link *node, const struct cid *cid, bool *has, st
 	return *has || outcome_of(err) == KUBO_NOT_LOCAL;
 }
 
+/* Kubo reports a failure in this line, with status 200. */
+static void take_refusal(void *refusal, const json_t *object)
+{
+	const char *error = json_string_value(json_object_get(object, "Error"));
+
+	if (error && *error)
+		err_set((struct err *)refusal, ERR_UNAVAILABLE, "block/rm: %s", error);
+}
+
+bool root_remove_block(struct node_link *node, const struct cid *cid, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct err refusal = { 0 };
+
+	if (!node_ask(node, arena_printf(mem, NODE_REMOVE_BLOCK "%s", cid_string(cid).text),
+		      ROOT_PIN_IDLE_US, take_refusal, &refusal, err))
+		return false;
+	if (refusal.code != ERR_NONE)
+		*err = refusal;
+	return refusal.code == ERR_NONE;
+}
+
 struct pinning {
 	struct node_link *node;
 	struct slice cid;

@@ -23,6 +23,9 @@ bool root_list_blocks(struct node_link *node, const struct cid *root, block_link
 bool root_has_block(struct node_link *node, const struct cid *cid, bool *has,
 		    struct err *err) MUST_CHECK;
 
+/* Deletes one block.  It fails if a pin holds it. */
+bool root_remove_block(struct node_link *node, const struct cid *cid, struct err *err) MUST_CHECK;
+
 struct root_pinned {
 	const char *missing; /* as in struct root_stat; NULL: the DAG is pinned */
 	bool is_new;         /* this call has made a pin */

@@ -6,8 +6,8 @@
  *	2. Pinfold builds the DAG and pushes its blocks, or the client's CARs, to all nodes.  Where the
  *	   builder does not apply, Kubo builds the DAG on one node.  Nothing is pinned yet, because that would
  *	   rename a foreign pin.  Each entry, and each block of a CAR, is checked against the deny list.
- *	3. The blocks of a CAR's roots are looked up, and a dry run of each request asks the gate
- *	   again, with the CID.
+ *	3. Each root is read back from one node, which may have kept a corrupt block from before.  The blocks
+ *	   of a CAR's roots are looked up, and a dry run of each request asks the gate again, with the CID.
  *	4. A root is pinned on the nodes.  One of them is enough.
  *	5. Its request is stored, with the nodes.  It comes last so that the workers do not pin at the same
  *	   time, and so that an incomplete version replaces nothing.

@@ -2,7 +2,10 @@
 #include "auth/bytes.h"
 #include "base/log.h"
 #include "content/root_pin.h"
+#include "content/rotten_blocks.h"
 #include "content/upload_steps.h"
+
+#define REPAIR_ROUNDS 4 /* a corrupt block hides those below it */
 
 static struct store *store_of(const struct upload *u)
 {
@@ -81,24 +84,86 @@ static bool refuse_delta(struct upload *u, const char *why)
 			     why));
 }
 
-/* Kubo has verified what it was sent, so a corrupt block is one that the node had before. */
-static bool blame_read(struct upload *u, const struct err *err)
+/* `is_deleted`: the corrupt blocks are gone, so that the same node can take the next attempt. */
+static bool refuse_as_corrupt(struct upload *u, bool is_deleted, const struct err *err)
 {
-	if (err->code != ERR_INVALID ||
-	    kubo_classify(500, exchange_error_text(err)) != KUBO_CORRUPT)
-		return upload_blame_node(u, err);
 	log_err(LOG_WARN, err, "upload failed");
-	for (size_t i = u->targets.n; i-- > 0;)
+	for (size_t i = u->targets.n; i-- > 0 && !is_deleted;)
 		if (u->targets.at[i].state == TARGET_FAILED)
 			memo_put(u->request.shared->failed_nodes, u->request.call.owner,
 				 u->targets.at[i].loan.peer_no, US_PER_MIN);
 	u->node_failed = true;
 	if (u->request.options.delta)
 		return refuse_delta(u, "a stored block is corrupt");
+	if (is_deleted)
+		return upload_refuse(
+			u, UPLOAD_UNAVAILABLE,
+			"the Kubo node had kept a corrupt block in place of an uploaded "
+			"one, and has deleted it now; send the upload again");
 	return upload_refuse(u, UPLOAD_UNAVAILABLE,
 			     "the Kubo node has kept a corrupt block in place of an uploaded one; "
 			     "a retry prefers any other node, and an operator can delete the block "
 			     "with `ipfs repo verify --drop`");
+}
+
+/* Kubo has verified what it was sent, so a corrupt block is one that the node had before. */
+static bool blame_read(struct upload *u, const struct err *err)
+{
+	if (err->code != ERR_INVALID ||
+	    kubo_classify(500, exchange_error_text(err)) != KUBO_CORRUPT)
+		return upload_blame_node(u, err);
+	return refuse_as_corrupt(u, false, err);
+}
+
+enum read_back {
+	READ_INTACT,
+	READ_UNCHECKED, /* the later steps decide about such a DAG */
+	READ_FAILED,
+	READ_ROT_DELETED, /* and the good bytes are no longer at hand */
+	READ_ROT_KEPT,
+};
+
+/* Replaces corrupt blocks where it can.  t->why explains the last three results. */
+static enum read_back read_back_on(struct upload *u, struct target *t, const struct root *root)
+{
+	struct dag_reading reading;
+
+	for (unsigned round = 0;; round++) {
+		if (!dag_read_back(t->loan.link, &root->cid, &reading, &t->why))
+			return READ_FAILED;
+		if (reading.health == DAG_INTACT)
+			return READ_INTACT;
+		if (reading.health == DAG_UNCHECKED)
+			return READ_UNCHECKED;
+		if (!rotten_blocks_remove(t->loan.link, &reading, &t->why)) {
+			err_wrap(&t->why, "node %u has a corrupt block", t->loan.peer_no);
+			return READ_ROT_KEPT;
+		}
+		err_set(&t->why, ERR_CORRUPT, "node %u had a corrupt block", t->loan.peer_no);
+		if (!u->push || !push_can_repeat(u->push) || round == REPAIR_ROUNDS)
+			return READ_ROT_DELETED;
+		if (!push_repeat(u->push, t))
+			return READ_FAILED;
+	}
+}
+
+/* Rule R18: one node must have the DAG intact.  A node that drops out fetches it from that one. */
+static bool read_back(struct upload *u, struct root *root, struct err *err)
+{
+	enum read_back result = READ_FAILED;
+
+	FOR_EACH_TARGET (t, &u->targets) {
+		result = t == root->read_on ? READ_INTACT : read_back_on(u, t, root);
+		if (result == READ_INTACT)
+			root->read_on = t;
+		if (result == READ_INTACT || result == READ_UNCHECKED)
+			return true;
+		*err = t->why;
+		target_drop(t, TARGET_FAILED);
+	}
+	if (result == READ_FAILED)
+		return upload_blame_node(u, err);
+	return refuse_as_corrupt(u, result == READ_ROT_DELETED, err);
 }
 
 static void screen_block(void *upload, const struct cid *cid)
@@ -286,8 +351,8 @@ static bool admit_root(struct upload *u, struct root *root, struct err *err)
 	root->ask.cid = cid_slice(&root->cid);
 	root->ask.key = key_of(u, root);
 	root->ask.is_upload = true;
-	/* Any of its nodes may have a corrupt block from before.  A single copy is read after its report. */
-	root->ask.read_first = u->prospect.settings.rf_max != 1;
+	/* read_back() covers one node, and the others may have a corrupt block too. */
+	root->ask.read_first = u->targets.n > 1;
 	if (!pins_key_is_done(u->request.pins, &u->request.call, root->ask.key, u->mem,
 			      &root->is_replay, err))
 		return false;
@@ -303,6 +368,10 @@ static bool admit_root(struct upload *u, struct root *root, struct err *err)
 		return false;
 	if (!root->is_held && u->over_quota)
 		return upload_refuse_for_quota(u, u->over_quota);
+	if (!upload_stores_nothing(u) && !read_back(u, root, err))
+		return false;
+	if (!upload_is_running(u))
+		return true;
 	if ((o->car || o->kind != UPLOAD_FILES) && !check_dag(u, root, err))
 		return false;
 	return !upload_is_running(u) || request_pin(u, root, true, err);
@@ -358,6 +427,9 @@ static bool keep_root(struct upload *u, struct root *root, struct err *err)
 	struct root_step *step = step_for(u, root);
 
 	if (needs_pin && (!drop_surplus_targets(u, err) || !pin_on_targets(u, step, err)))
+		return false;
+	/* The node that was read may have dropped out, or the pin may have fetched a missing block. */
+	if (needs_pin && upload_is_running(u) && !read_back(u, root, err))
 		return false;
 	if (upload_is_running(u) && !request_pin(u, root, false, err))
 		return false;

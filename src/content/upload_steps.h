@@ -20,9 +20,10 @@ struct root {
 	struct pin_ask ask;
 	struct pins_reservation reservation;
 	struct upload_entry entry;
-	bool incomplete; /* of a partial CAR */
-	bool is_held;    /* the request changes a pin whose copies are complete */
-	bool is_replay;  /* its idempotency key has a result */
+	const struct target *read_on; /* where it was read back intact; NULL: nowhere */
+	bool incomplete;              /* of a partial CAR */
+	bool is_held;                 /* the request changes a pin whose copies are complete */
+	bool is_replay;               /* its idempotency key has a result */
 };
 
 struct upload {

@@ -97,7 +97,7 @@ bool node_call_send(struct node_call *call, struct slice body, bool last,
 bool node_ask(struct node_link *link, const char *command, int64_t idle_us, kubo_object_fn *each,
 	      void *ctx, struct err *err) MUST_CHECK;
 
-/* The commands of content/denied_blocks.h.  A CID follows the second. */
+/* The commands of content/denied_blocks.h and content/rotten_blocks.h.  A CID follows the second. */
 #define NODE_STAT_MFS     "files/stat?offline=true&hash=true&arg=/&"
 #define NODE_REMOVE_BLOCK "block/rm?offline=true&arg="
 

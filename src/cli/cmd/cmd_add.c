@@ -9,7 +9,6 @@
 #include "cli/client.h"
 #include "cli/cmd/cmd_add.h"
 #include "cli/cmd/cmd_pin.h"
-#include "cli/cmd/cmd_pin_care.h"
 #include "cli/cmd/pin_replace.h"
 #include "cli/commands.h"
 #include "cli/listing.h"
@@ -547,20 +546,6 @@ static enum exit_code read_rules(struct adding *a)
 	return EXIT_DONE;
 }
 
-/* Kubo keeps a block that it already has, so an upload can be damaged from the start. */
-static enum exit_code await_checks(struct client *client, const json_t *pins, int64_t until_us)
-{
-	enum exit_code worst = EXIT_DONE;
-
-	for (size_t i = 0; i < json_array_size(pins) && worst != EXIT_UNREACHABLE; i++) {
-		const char *id = member(client->in->mem, json_array_get(pins, i), "id", "");
-		const enum exit_code code = pin_await_upload_check(client, id, until_us);
-
-		worst = code ? code : worst;
-	}
-	return worst;
-}
-
 static struct adding adding_of(struct invocation *in, struct client *client, json_t *made)
 {
 	return (struct adding){ .client = client,
@@ -599,7 +584,6 @@ enum exit_code cmd_add(struct invocation *in)
 	struct adding a = adding_of(in, &client, made);
 	size_t together = is_given(in, "wrap") || is_given(in, "car") ? in->n_args : 1;
 	enum exit_code code = check_options(in, together);
-	enum exit_code checked = EXIT_DONE;
 	int64_t until_us;
 	json_t **pins;
 
@@ -630,13 +614,8 @@ enum exit_code cmd_add(struct invocation *in)
 	if (is_new)
 		say_new_owner(&client, client.owner);
 	until_us = wait_end(in);
-	if (is_given(in, "wait") && code != EXIT_UNREACHABLE)
-		checked = await_checks(&client, made, until_us);
-	if (checked) /* a damaged pin is not waited for */
-		until_us = 0;
 	pins = arena_new_array(in->mem, json_t *, json_array_size(made) + 1);
 	for (size_t i = 0; i < json_array_size(made); i++)
 		pins[i] = json_incref(json_array_get(made, i));
-	return pin_report_created(&client, checked ? checked : code, until_us, pins,
-				  json_array_size(made));
+	return pin_report_created(&client, code, until_us, pins, json_array_size(made));
 }

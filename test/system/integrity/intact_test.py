@@ -210,35 +210,24 @@ class Checks(OnKubo):
     def results(self, pin):
         return [copy.get("scrub", {}).get("result") for copy in self.get(pin)["copies"]]
 
-    def test_an_upload_onto_a_rotten_leftover_is_found(self):
+    def test_an_upload_replaces_a_rotten_leftover(self):
         node = self.nodes[0]
         p = self.serve([node])
-        flags = ("--cid-version", "1")
-        pin = add(p, self.rotten_leftover(), *flags)["id"]
-        until(lambda: self.results(pin) == ["damaged"], "the damage is found", patience=30)
-        node.ipfs("repo", "verify", "--drop")
+        for flags in (("--cid-version", "1"), ("--cid-version", "1", "--wait")):
+            data = self.rotten_leftover()
+            self.assert_whole(node, add(p, data, *flags)["cid"], data)
 
-    def test_the_wait_for_an_upload_fails_on_damage(self):
-        node = self.nodes[0]
-        p, data = self.serve([node]), self.rotten_leftover()
-        flags = ("--cid-version", "1", "--wait")
-        self.assertRegex(add(p, data, *flags, code=1), "is damaged: block .* is corrupt")
-        drop_by_hand(p, node)
-        self.assert_whole(node, add(p, data, *flags)["cid"], data)
-        self.assertEqual(self.results(add(p, os.urandom(1000), *flags)["id"]), ["intact"])
-
-    def test_a_replacement_that_is_rotten_from_the_start_releases_nothing(self):
+    def test_a_large_replacement_onto_a_rotten_leftover_releases_nothing_and_can_be_repeated(self):
         node = self.nodes[0]
         p, data = self.serve([node]), os.urandom(40 << 20)
         old = add(p, os.urandom(1000), "--wait")
         (self.dir / "big").write_bytes(data)
         root = node.ipfs("add", "-Q", "--cid-version=1", "--pin=false", str(self.dir / "big")).strip()
         corrupt(node, node.ipfs("refs", "-r", root).split()[-1])
-        self.assertIn("damaged", add(p, data, "--cid-version", "1", "--replace", old["id"], "--wait", code=1))
-        stays(lambda: node.pinned(old["cid"]), "the old content stays", 3)
-        (new,) = p.ask("GET", "/v1/pins").json["pins"]
-        self.assertEqual(self.get(new["id"])["kept"]["cid"], old["cid"])
-        node.ipfs("repo", "verify", "--drop")
+        flags = ("--cid-version", "1", "--replace", old["id"], "--wait")
+        self.assertIn("send the upload again", add(p, data, *flags, code=1))
+        self.assertEqual([pin["id"] for pin in p.ask("GET", "/v1/pins").json["pins"]], [old["id"]])
+        self.assert_whole(node, add(p, data, *flags)["cid"], data)
 
     def test_a_restore_of_a_rotten_leftover_fails(self):
         node = self.nodes[0]

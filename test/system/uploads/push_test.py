@@ -32,7 +32,8 @@ class Push(Uploading):
             self.assertCountEqual([copy["peer"] for copy in self.get(pin["id"])["copies"]], [n.id for n in holders])
             for node in holders:
                 self.assertRegex(node.pinned(pin["cid"]), "^pinfold/")
-                self.assertEqual([calls(node)[name] for name in ("dag/import", "pin/add", "dag/export")], [1, 1, 0])
+                self.assertEqual([calls(node)[name] for name in ("dag/import", "pin/add")], [1, 1])
+            self.assertEqual(sum(calls(node)["dag/export"] for node in holders), 1, "one copy is read back")
 
     def test_the_nodes_are_in_different_zones(self):
         p = self.serve()
@@ -155,9 +156,12 @@ class ReadBack(Uploading):
         until(lambda: calls(self.node)["id"] >= seen + 3, "the worker has read the setting")
 
     def exports(self, *flags):
+        """Those of the worker, which follow the upload's own."""
         forget_calls(self.node)
         self.last = self.add(self.write("f", os.urandom(1000)), "--wait", *flags)
-        return calls(self.node)["dag/export"]
+        until(lambda: calls(self.node)["dag/export"] > 1 or "scrub" in self.get(self.last["id"])["copies"][0],
+              "the worker reads it, or knows it as intact")
+        return calls(self.node)["dag/export"] - 1
 
     def test_the_walk_counts_for_an_upload_a_replacement_and_an_undo(self):
         self.start(True)
@@ -173,7 +177,8 @@ class ReadBack(Uploading):
         self.start(True)
         data = os.urandom(1000)
         corrupt(self.node, self.node.add(data))
-        self.assertIn("damaged", self.add(self.write("f", data), "--cid-version", 1, "--wait", code=1)["notes"])
+        refused = self.p.ask("POST", "/v1/add?cid-version=1", raw=form([("f", FILE, data)]), headers=FORM)
+        self.assertEqual((refused.status, "repo verify --drop" in refused.json["detail"]), (503, True))
         self.node.ipfs("repo", "verify", "--drop")
 
     def test_the_setting_counts_only_after_a_restart_of_the_node(self):
@@ -193,8 +198,8 @@ class ReadBack(Uploading):
                 self.await_readings()
             self.assertEqual(self.exports() == 0, hash_on_read)
 
-    def rotten(self):
-        data = os.urandom(MIB)
+    def rotten(self, size=MIB):
+        data = os.urandom(size)
         corrupt(self.node, self.node.put_block(data[:MIB // 4]))
         return data
 
@@ -221,17 +226,52 @@ class ReadBack(Uploading):
 
     def test_a_corrupt_leftover_with_hash_on_read(self):
         self.corrupt_leftovers(True)
-        other = {"PINFOLD_KEY": self.p.owner_key("other")}
-        self.assertIn("corrupt block", self.assert_pinned_only_when_whole(self.rotten())["notes"])
+
+    def test_a_retry_avoids_a_node_whose_corrupt_block_is_pinned(self):
+        self.start(True, self.nodes)
+        other, data = {"PINFOLD_KEY": self.p.owner_key("other")}, os.urandom(1000)
+        corrupt(self.node, self.node.add(data))
+        pin = self.add(self.write("f", data), "--cid-version", 1)
+        self.assertIn("corrupt block", pin["notes"])
+        self.assert_whole(self.nodes[1], pin["cid"], data)
         self.assertEqual(self.holders(self.add(self.write("f", os.urandom(99)), **other)), [self.node])
         self.node.ipfs("repo", "verify", "--drop")
 
-    def test_a_corrupt_leftover_on_the_only_node_is_looked_for(self):
+    def replaces_on_the_only_node(self):
+        data = self.rotten()
+        corrupt(self.node, self.node.put_block(data[-MIB // 4:]))
+        reply = self.p.ask("POST", "/v1/add?cid-version=1", raw=form([("f", FILE, data)]), headers=FORM)
+        self.assertEqual(reply.status, 202, reply.body)
+        self.assert_whole(self.node, reply.json["cid"], data)
+        data = self.rotten(6 * MIB)  # the command sends this one again
+        self.assert_whole(self.node, self.add(self.write("f", data), "--cid-version", 1)["cid"], data)
+        data = self.rotten()  # Kubo builds this layout
+        for status in 503, 202:
+            reply = self.p.ask("POST", "/v1/add?cid-version=1&trickle=true", raw=form([("f", FILE, data)]), headers=FORM)
+            self.assertEqual(reply.status, status, reply.body)
+        self.assert_whole(self.node, reply.json["cid"], data)
+
+    def test_good_bytes_replace_leftovers_with_hash_on_read(self):
         self.start(True)
-        refused = self.p.ask("POST", "/v1/add?cid-version=1", raw=form([("f", FILE, self.rotten())]), headers=FORM)
-        self.assertEqual((refused.status, "corrupt block" in refused.json["detail"]), (503, True))
-        until(lambda: calls(self.node)["repo/verify"], "the worker reads the repository")
-        self.node.ipfs("repo", "verify", "--drop")
+        self.replaces_on_the_only_node()
+
+    def test_good_bytes_replace_leftovers_although_only_the_file_has_the_setting(self):
+        edit_config(self.nodes[0], "Datastore", HashOnRead=False)
+        self.node = self.nodes[0]
+        self.node.restart()
+        edit_config(self.node, "Datastore", HashOnRead=True)
+        self.serve([self.node])
+        self.replaces_on_the_only_node()
+
+    def test_a_car_replaces_a_corrupt_root_and_the_leaf_below_it(self):
+        self.start(False)
+        data = os.urandom(MIB)
+        root = self.node.add(data, pin=False)
+        whole = self.write("car", self.node.rpc("dag/export", arg=root).body)
+        for cid in root, servers.cid_of(data[:MIB // 4]):
+            corrupt(self.node, cid)
+        self.add("--car", whole)
+        self.assert_whole(self.node, root, data)
 
 
 class RemoteReadBack(ReadBack):
