@@ -15,6 +15,12 @@ class Checks(servers.Story):
         self.assertEqual(subprocess.check_output([f"{goroot}/bin/gofmt", "-l", servers.ROOT / "go"]), b"")
         self.assertEqual(subprocess.run([GO, "vet", "./..."]).returncode, 0)
 
+    def test_libp2p_does_not_leak_inbound_connections(self) -> None:
+        """Before v0.52.0, a connection that closed right after its handshake kept its place in the limit."""
+        module = "github.com/libp2p/go-libp2p"
+        version = subprocess.check_output([GO, "list", "-m", "-f", "{{.Version}}", module], text=True)
+        self.assertGreaterEqual(tuple(map(int, version.removeprefix("v").split(".")[:2])), (0, 52))
+
     def test_consensus_tests_pass(self) -> None:
         """Without the race detector, for which all of ipfs-cluster would have to be compiled again."""
         self.assertEqual(subprocess.run([GO, "check", "-count=1", "./consensus/..."]).returncode, 0)
