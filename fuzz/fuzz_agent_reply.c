@@ -133,10 +133,21 @@ static bool check_unpin(struct subject *s, struct err *err)
 	return true;
 }
 
+static bool judge_claim(struct subject *s, struct err *err)
+{
+	struct claim_answer answer;
+
+	if (!cluster_judge_claim(s->cluster, PEER, &(struct claim_sight){ 0 }, &answer, err))
+		return false;
+	assert(answer.verdict < CLAIM_FORKED && answer.wait_us >= 0);
+	assert(answer.next.counter == 0 || claim_token_is_valid(&answer.next));
+	return true;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static bool (*const calls[])(struct subject *, struct err *) = {
-		poll_once, hello, sync_page, assignment, holdings, check_unpin,
+		poll_once, hello, sync_page, assignment, holdings, check_unpin, judge_claim,
 	};
 	static const char *const urls[] = { "http://server.invalid:1" };
 	struct err err = { 0 };

@@ -67,6 +67,7 @@ fuzz_targets = {
   'form_dag': interop,
   'upload_settings': [interop, kubo],
   'cid': model,
+  'own_cids': model,
   'cluster_pin': model,
   'cluster_pin_json': interop,
   'config_file': config,

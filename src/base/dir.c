@@ -24,6 +24,18 @@ bool dir_sync_parent(const char *path)
 	return ok;
 }
 
+bool dir_identity(const char *path, uint64_t *out)
+{
+	struct statx s;
+
+	if (statx(AT_FDCWD, path, 0, STATX_INO | STATX_BTIME, &s) != 0)
+		return false;
+	*out = s.stx_ino * UINT64_C(0x9e3779b97f4a7c15);
+	if (s.stx_mask & STATX_BTIME)
+		*out ^= (uint64_t)s.stx_btime.tv_sec * 1000000000 + s.stx_btime.tv_nsec;
+	return true;
+}
+
 bool dir_make(const char *path)
 {
 	return mkdir(path, 0700) == 0 ? dir_sync_parent(path) : errno == EEXIST;

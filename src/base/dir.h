@@ -7,6 +7,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "base/arena.h"
 #include "base/attr.h"
@@ -20,6 +21,9 @@ void dir_remove_flat(const char *path);
 
 /* `path` from the root, in `mem`; links in it stay.  As it is where that cannot be told. */
 const char *dir_absolute(const char *path, struct arena *mem);
+
+/* A hash of its inode number and birth time.  A rename keeps it, and a copy has another. */
+bool dir_identity(const char *path, uint64_t *out) MUST_CHECK;
 
 /* Syncs the directory that `path` lies in.  One that may be written and not read cannot be synced:
  * that passes for done. */

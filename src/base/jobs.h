@@ -23,6 +23,7 @@
 #define JOB_COMMAND              "Kubo command"
 #define JOB_COLLECTION           "garbage collection"
 #define JOB_INVENTORY            "inventory check"
+#define JOB_CLAIM                "claim"
 #define JOB_DROP                 "deletion of corrupt blocks"
 #define JOB_DENIED_BLOCK         "removal of a denied block"
 #define JOB_UNPIN                "unpin"

@@ -676,6 +676,10 @@ const struct option_row option_rows[] = {
 	DURATION("worker.compare", worker.compare_us, "1h", "1ms", "30d",
 		 "Interval between inventory checks, which compare a node's pins with the store. "
 		 "It grows in proportion for a node with more than 4 million pins."),
+	DURATION(
+		"worker.claim_interval", worker.claim_us, "1m", "10ms", "1h",
+		"Interval between two tokens of the store's claim on a node. After a crash, unpins "
+		"wait for two intervals."),
 	INT("worker.journal_max", worker.journal_max, "100000", "16", "100000000",
 	    "Maximum pending pins and unpins per node kept in memory. The rest wait in the store."),
 	INT("worker.gc_percent", worker.gc_percent, "0", "0", "100",

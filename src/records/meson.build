@@ -1,7 +1,7 @@
 records_needs = [base, model, json, auth, billing]
 records = declare_dependency(
   link_with: static_library('records', 'follow_record.c', 'job_record.c', 'upload_link_record.c', 'open_invoice_record.c', 'scrub_record.c',
-    'refusal_record.c',
+    'claim_record.c', 'refusal_record.c',
     'offsite_record.c', 'traffic_record.c', 'transfer_record.c', 'unbilled_record.c', 'value_fields.c', 'webhook_record.c',
     include_directories: inc, dependencies: records_needs),
   include_directories: inc, dependencies: records_needs)

@@ -22,6 +22,25 @@ struct slice_list pb_slices(char *const *texts, size_t n, struct arena *mem)
 	return list;
 }
 
+PbClaimToken *pb_of_token(const struct claim_token *token, struct arena *mem)
+{
+	PbClaimToken *to = PB_NEW(claim_token, mem);
+
+	to->counter = token->counter;
+	to->random = token->random;
+	to->interval_us = token->interval_us;
+	return to;
+}
+
+bool pb_to_token(const PbClaimToken *from, struct claim_token *out, struct err *err)
+{
+	*out = (struct claim_token){ .counter = from->counter,
+				     .random = from->random,
+				     .interval_us = from->interval_us };
+	return claim_token_is_valid(out) ||
+	       err_set(err, ERR_INVALID, "the token of a claim is out of range");
+}
+
 void pb_set_witnesses(PbUnpinCheck *to, const struct witness *witnesses, size_t n,
 		      struct arena *mem)
 {

@@ -27,6 +27,9 @@ typedef Pinfold__V1__Neighbours PbNeighbours;
 typedef Pinfold__V1__PinQuery PbPinQuery;
 typedef Pinfold__V1__Denial PbDenial;
 typedef Pinfold__V1__Allowance PbAllowance;
+typedef Pinfold__V1__ClaimToken PbClaimToken;
+typedef Pinfold__V1__ClaimSight PbClaimSight;
+typedef Pinfold__V1__ClaimAnswer PbClaimAnswer;
 typedef Pinfold__V1__UnpinChecks PbUnpinChecks;
 typedef Pinfold__V1__UnpinCheck PbUnpinCheck;
 typedef Pinfold__V1__Witness PbWitness;
@@ -90,6 +93,10 @@ struct slice_list pb_slices(char *const *texts, size_t n, struct arena *mem);
 void pb_set_witnesses(PbUnpinCheck *to, const struct witness *witnesses, size_t n,
 		      struct arena *mem);
 struct witness *pb_witnesses(const PbUnpinCheck *from, struct arena *mem);
+
+/* A claim's token to and from a message.  ERR_INVALID if it is out of range. */
+PbClaimToken *pb_of_token(const struct claim_token *token, struct arena *mem);
+bool pb_to_token(const PbClaimToken *from, struct claim_token *out, struct err *err) MUST_CHECK;
 
 /* The state of a node.  Unknown enum values become the first one. */
 PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem);

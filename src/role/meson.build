@@ -25,6 +25,7 @@ role = declare_dependency(
     'reconciler/walk.c',
     'ttl/ttl.c',
     'worker/carry.c',
+    'worker/claim.c',
     'worker/confirm.c',
     'worker/contest.c',
     'worker/deliveries.c',

@@ -36,6 +36,7 @@ static struct worker_policy worker_policy(const struct config *c)
 		.heartbeat_timeout_us = c->worker.heartbeat_timeout_us,
 		.report_us = c->worker.report_us,
 		.compare_us = c->worker.compare_us,
+		.claim_us = c->worker.claim_us,
 		.scrub_us = c->scrub.interval_us,
 		.scrub_rate = c->scrub.rate,
 		.journal_max = (size_t)c->worker.journal_max,

@@ -25,6 +25,7 @@
 #include "server/tracing_env.h"
 #include "service/billing/accounts.h"
 #include "service/billing/usage.h"
+#include "service/recovery.h"
 #include "service/removals.h"
 #include "store/metered.h"
 #include "store/rocksdb/store_rocksdb.h"
@@ -73,6 +74,18 @@ static unsigned instance(const struct server *s)
 	return s->cluster_store ? cluster_store_instance(s->cluster_store) : 0;
 }
 
+static bool check_directory(struct server *s, struct err *err)
+{
+	const char *path = store_path(s->config, s->mem);
+	uint64_t identity;
+
+	if (!dir_identity(path, &identity))
+		return err_set(err, ERR_UNAVAILABLE, "cannot examine %s: %s", path,
+			       strerror(errno));
+	return recovery_see_directory(&(struct documents){ .store = s->store, .clock = &s->clock },
+				      identity, err);
+}
+
 static bool open_store(struct server *s, struct err *err)
 {
 	struct store_backend *backend;
@@ -91,7 +104,8 @@ static bool open_store(struct server *s, struct err *err)
 						   .rand = &s->rand,
 						   .expiring_us = s->config->ttl.scan_us,
 						   .write_us = s->config->store.scylla.timeout_us },
-			  &s->store, err);
+			  &s->store, err) &&
+	       (s->config->store.kind != STORE_ROCKSDB || check_directory(s, err));
 }
 
 /* ---- metrics -------------------------------------------------------------------------- */
@@ -287,17 +301,39 @@ static bool start_thread(struct server *s, const char *name, void *role,
 		out, err);
 }
 
+static bool has_unasked_node(struct worker *worker)
+{
+	struct worker_node node;
+
+	for (unsigned i = 0; worker_node_at(worker, i, &node); i++)
+		if (node.state == NODE_UNKNOWN || (node.state == NODE_UP && !node.has_read_claim))
+			return true;
+	return false;
+}
+
+/* A download fails until the worker knows which node is which, and no pin should expire before the claims have shown
+ * whether the store went back.  A node that hangs is not awaited. */
+static bool start_worker(struct server *s, struct err *err)
+{
+	const int64_t end = clock_mono_us(&s->clock) + 2 * US_PER_S;
+
+	if (!start_thread(s, "worker", s, step_worker, knock_worker, &s->worker_thread, err))
+		return false;
+	while (has_unasked_node(s->worker) && clock_mono_us(&s->clock) < end)
+		usleep(2 * US_PER_MS);
+	return true;
+}
+
 static bool start_roles(struct server *s, struct err *err)
 {
-	return start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
+	return (!s->worker || start_worker(s, err)) &&
+	       start_thread(s, "ttl", s->ttl, step_ttl, NULL, &s->ttl_thread, err) &&
 	       lanes_start(s, err) && backlog_thread_start(s, err) &&
 	       start_thread(s, "reconciler", s->reconciler, step_reconciler, NULL,
 			    &s->reconciler_thread, err) &&
 	       start_thread(s, "fleet", s, step_fleet, NULL, &s->fleet_thread, err) &&
 	       (store_is_atomic(s->store) ||
-		start_thread(s, "nodes", s->store, step_peers, NULL, &s->peers_thread, err)) &&
-	       (!s->worker ||
-		start_thread(s, "worker", s, step_worker, knock_worker, &s->worker_thread, err));
+		start_thread(s, "nodes", s->store, step_peers, NULL, &s->peers_thread, err));
 }
 
 /* ---- the API ---- */
@@ -591,25 +627,6 @@ static bool start_hub(struct server *s, struct err *err)
 
 /* ---- all of it ------------------------------------------------------------------------------- */
 
-static bool has_unasked_node(struct worker *worker)
-{
-	struct worker_node node;
-
-	for (unsigned i = 0; worker_node_at(worker, i, &node); i++)
-		if (node.state == NODE_UNKNOWN)
-			return true;
-	return false;
-}
-
-/* A download fails until the worker knows which node is which.  One that hangs is not awaited. */
-static void await_nodes(struct server *s)
-{
-	const int64_t end = clock_mono_us(&s->clock) + 2 * US_PER_S;
-
-	while (s->worker && has_unasked_node(s->worker) && clock_mono_us(&s->clock) < end)
-		usleep(2 * US_PER_MS);
-}
-
 static bool watch_jobs(struct server *s, struct err *err)
 {
 	const struct job_watch_options options = { .config = s->config,
@@ -700,7 +717,6 @@ static bool build(struct server *s, struct err *err)
 	s->counting.readiness = &s->readiness;
 	if (!counting_start(&s->counting, err) || !start_billing(s, err) || !start_roles(s, err))
 		return false;
-	await_nodes(s);
 	if (!transfer_threads_start(s->transfers, err))
 		return false;
 	return follow_threads_start(s, &s->follows, err) &&
@@ -762,6 +778,8 @@ void server_free(struct server *s)
 	backlog_thread_stop(s);
 	counting_stop(&s->counting);
 	role_thread_stop(s->worker_thread);
+	if (s->worker_thread && !s->readiness.no_database)
+		worker_stop(s->worker);
 	role_thread_stop(s->reconciler_thread);
 	lanes_stop(s);
 	role_thread_stop(s->ttl_thread); /* which the planner wakes */

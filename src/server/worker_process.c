@@ -231,6 +231,8 @@ void worker_process_free(struct worker_process *p)
 		return;
 	worker_metrics_free(p->listener);
 	role_thread_stop(p->worker_thread);
+	if (p->worker_thread)
+		worker_stop(p->worker);
 	role_thread_stop(p->receiver);
 	role_thread_stop(p->sender);
 	agent_free(p->agent);

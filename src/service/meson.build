@@ -42,6 +42,7 @@ service = declare_dependency(
     'billing/undelivered.c',
     'billing/usage.c',
     'bindings.c',
+    'claim_rules.c',
     'deny.c',
     'document_cache.c',
     'documents.c',
@@ -71,6 +72,7 @@ service = declare_dependency(
     'lost_found.c',
     'lost_server.c',
     'node_checks.c',
+    'node_claims.c',
     'node_findings.c',
     'number_setting.c',
     'offsite_folder.c',
@@ -108,7 +110,7 @@ service = declare_dependency(
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'forgotten', 'holds', 'instance', 'keys',
+foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'claim_rules', 'forgotten', 'holds', 'instance', 'keys',
   'job_reports', 'lost_server', 'node_checks', 'op_log', 'allowance', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')

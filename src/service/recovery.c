@@ -1,6 +1,7 @@
 #include "service/recovery.h"
 
 #include "base/log.h"
+#include "service/number_setting.h"
 #include "service/restored.h"
 
 static struct doc_name holds_name(void)
@@ -106,6 +107,29 @@ bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch, 
 		return false;
 	last = (int64_t)(holds.epoch > known_epoch ? holds.epoch : known_epoch);
 	return restored_mark(docs->store, now > last ? now : last + 1, err);
+}
+
+bool recovery_see_directory(const struct documents *docs, uint64_t identity, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	const struct slice name = SLICE_LIT("directory");
+	struct number_setting was;
+	int64_t mark;
+	bool done;
+
+	if (!number_setting_read(docs->store, name, mem, &was, err) ||
+	    !restored_at(docs->store, &mark, err))
+		return false;
+	if (was.row && was.n == identity)
+		return true;
+	if (was.row && mark == 0) {
+		log_warn("the store's directory was copied or moved since its last start; entering "
+			 "restore mode");
+		if (!recovery_mark_restored(docs, 0, err))
+			return false;
+	}
+	return number_setting_swap(docs->store, name, &was, identity, &done, err) &&
+	       store_sync(docs->store, store_mark(docs->store), err);
 }
 
 /* A running server looks for the closure while it sees the mark, and only the mark's end clears it. */

@@ -25,7 +25,11 @@ bool recovery_doubts_clock(const struct documents *docs, bool *out, struct err *
 bool recovery_mark_restored(const struct documents *docs, uint64_t known_epoch,
 			    struct err *err) MUST_CHECK;
 
-/* The same for a restore that an operator announces.  It also closes the store: see restored.h. */
+/* Records the identity of an embedded store's directory, and turns restore mode on if another one was recorded. */
+bool recovery_see_directory(const struct documents *docs, uint64_t identity,
+			    struct err *err) MUST_CHECK;
+
+/* recovery_mark_restored() for a restore that an operator announces.  It also closes the store: see restored.h. */
 bool recovery_mark_and_close(const struct documents *docs, struct err *err) MUST_CHECK;
 
 /* Prepares the end of restore mode, and does nothing outside it.  With `release`, the entries of

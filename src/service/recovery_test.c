@@ -82,6 +82,20 @@ static void each_restore_starts_an_epoch_whatever_the_clock_says(void **state)
 	assert_int_equal(step(f)->epoch, T0 + 51);
 }
 
+static void another_directory_starts_restore_mode_once(void **state)
+{
+	struct fixture *f = *state;
+
+	assert_true(recovery_see_directory(&f->docs, 7, &f->err));
+	assert_true(recovery_see_directory(&f->docs, 7, &f->err));
+	assert_int_equal(hold(f, WORK_UNPIN), NOT_HELD);
+	assert_true(recovery_see_directory(&f->docs, 8, &f->err));
+	assert_int_equal(hold(f, WORK_UNPIN), HELD_BY_RESTORE);
+	f->now += US_PER_S;
+	assert_true(recovery_see_directory(&f->docs, 9, &f->err));
+	assert_int_equal(step(f)->epoch, T0);
+}
+
 static void the_mark_of_an_earlier_release_pauses_billing_beyond_the_release(void **state)
 {
 	struct fixture *f = *state;
@@ -181,6 +195,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
 	const struct CMUnitTest tests[] = {
 		TEST(each_restore_starts_an_epoch_whatever_the_clock_says),
+		TEST(another_directory_starts_restore_mode_once),
 		TEST(the_mark_of_an_earlier_release_pauses_billing_beyond_the_release),
 		TEST(a_check_counts_only_for_its_epoch),
 		TEST(only_the_order_that_ends_restore_mode_decides_on_the_entries),

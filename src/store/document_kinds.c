@@ -4,6 +4,7 @@
 
 #include "billing/codec.h"
 #include "billing/price_history.h"
+#include "records/claim_record.h"
 #include "records/follow_record.h"
 #include "records/job_record.h"
 #include "records/offsite_record.h"
@@ -195,6 +196,17 @@ static const struct document_schema schemas[DOCUMENT_KINDS] = {
 		.owner = DOC_OWNER_NONE,
 		.backup = DOC_BACKUP_AS_IS,
 		.migration = DOC_MIGRATE_WHOLE_STORE,
+		.removal = DOC_REMOVAL_UNAFFECTED,
+	},
+	[DOCUMENT_CLAIM] = {
+		.name = "claim",
+		.purpose = "The tokens of the store's claim on a node.",
+		.scope = "peer number",
+		.key = "`claim`",
+		.fields = claim_record_fields,
+		.owner = DOC_OWNER_NONE,
+		.backup = DOC_BACKUP_AS_IS,
+		.migration = DOC_MIGRATE_LOCAL,
 		.removal = DOC_REMOVAL_UNAFFECTED,
 	},
 	[DOCUMENT_SCRUB] = {

@@ -344,7 +344,8 @@ void fake_kubo_put_pin(struct fake_kubo *fake, unsigned node, const char *cid, e
 {
 	struct fake_node *n = settled_node(fake, node);
 
-	fake_node_item(n, cid)->local = true;
+	if (!fake_is_claim(cid))
+		fake_node_item(n, cid)->local = true;
 	fake_node_put_pin(n, cid, type, name);
 }
 
@@ -359,6 +360,8 @@ void fake_kubo_lose_repo(struct fake_kubo *fake, unsigned node)
 
 	while (n->pins.n > 0)
 		fake_node_drop_pin(n, ((const struct kubo_pin *)n->pins.at[0])->cid);
+	while (n->claims.n > 0)
+		fake_node_drop_pin(n, ((const struct kubo_pin *)n->claims.at[0])->cid);
 	for (size_t i = 0; i < n->items.n; i++)
 		((struct item *)n->items.at[i])->in_mfs = false;
 	fake_node_collect(n, &fake->contents);
@@ -445,6 +448,13 @@ const struct kubo_pin *fake_kubo_pin_at(struct fake_kubo *fake, unsigned node, u
 
 	assert(i < n->pins.n);
 	return n->pins.at[i];
+}
+
+const struct kubo_pin *fake_kubo_claim_at(struct fake_kubo *fake, unsigned node, unsigned i)
+{
+	const struct cid_set *claims = &settled_node(fake, node)->claims;
+
+	return i < claims->n ? claims->at[i] : NULL;
 }
 
 bool fake_kubo_has(struct fake_kubo *fake, unsigned node, const char *cid)

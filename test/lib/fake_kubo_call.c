@@ -210,7 +210,20 @@ static void advance_add(struct call *call, int64_t now_us)
 	call->give_up_us = after(now_us, kubo_limits_of(&call->op).stall_us);
 }
 
-static void run_pin_add(struct call *call, int64_t now_us)
+static void add_claim(struct call *call, int64_t now_us)
+{
+	if (node_of(call)->knobs.hang) {
+		call->state = CALL_HUNG;
+		call->next_us = INT64_MAX;
+	} else if (node_of(call)->knobs.disk_full) {
+		answer(call, KUBO_DISK_FULL, 500, "no space left on device", now_us);
+	} else {
+		fake_node_put_pin(node_of(call), call->op.cid, call->op.type, call->op.name);
+		answer_ok(call, now_us);
+	}
+}
+
+static void add_content(struct call *call, int64_t now_us)
 {
 	struct fake_node *node = node_of(call);
 	struct kubo_pin *pin = fake_node_pin(node, call->op.cid);
@@ -240,6 +253,11 @@ static void run_pin_add(struct call *call, int64_t now_us)
 	if (++node->seen.adds > node->seen.adds_most)
 		node->seen.adds_most = node->seen.adds;
 	call_begin_fetch(call, item->fetch_us, now_us);
+}
+
+static void run_pin_add(struct call *call, int64_t now_us)
+{
+	(fake_is_claim(call->op.cid) ? add_claim : add_content)(call, now_us);
 }
 
 static void run_pin_ls(struct call *call, int64_t now_us)
@@ -306,9 +324,11 @@ static void run_pin_list(struct call *call, int64_t now_us)
 		call_end(call, KUBO_UNKNOWN, 0, "the list broke off", now_us);
 		return;
 	}
-	call->listed = arena_new_array(call->mem, struct kubo_pin, node->pins.n + 1);
-	for (size_t i = 0; i < node->pins.n; i++) {
-		const struct kubo_pin *pin = node->pins.at[i];
+	call->listed =
+		arena_new_array(call->mem, struct kubo_pin, node->pins.n + node->claims.n + 1);
+	for (size_t i = 0; i < node->pins.n + node->claims.n; i++) {
+		const struct kubo_pin *pin =
+			i < node->pins.n ? node->pins.at[i] : node->claims.at[i - node->pins.n];
 
 		if (pin->type != call->op.type)
 			continue;
@@ -601,7 +621,10 @@ static void arrive(struct call *call, int64_t now_us)
 		call->next_us = now_us + US_PER_S;
 		return;
 	}
-	node->seen.calls[call->op.kind]++;
+	if (fake_is_claim(call->op.cid))
+		node->seen.claim_calls++;
+	else
+		node->seen.calls[call->op.kind]++;
 	if (node->knobs.refuse) {
 		answer(call, KUBO_DENIED, 403, "Kubo RPC Access Denied", now_us);
 	} else if (hangs) {

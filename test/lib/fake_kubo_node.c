@@ -68,6 +68,15 @@ static void pin_free(struct kubo_pin *pin)
 	xfree(pin);
 }
 
+bool fake_is_claim(const char *text)
+{
+	struct cid cid;
+
+	return text && slice_starts_with(slice_str(text), "bafkqa") &&
+	       cid_parse(slice_str(text), &cid, NULL, &(struct err){ 0 }) &&
+	       slice_starts_with(SLICE_OF(cid.bytes + 4, cid.len - 4U), "pinfold claim ");
+}
+
 void fake_node_free(struct fake_node *node)
 {
 	for (size_t i = 0; i < node->pins.n; i++)
@@ -78,6 +87,9 @@ void fake_node_free(struct fake_node *node)
 		xfree((char *)item->cid);
 		xfree(item);
 	}
+	for (size_t i = 0; i < node->claims.n; i++)
+		pin_free(node->claims.at[i]);
+	xfree(node->claims.at);
 	xfree(node->pins.at);
 	xfree(node->items.at);
 }
@@ -98,7 +110,7 @@ struct item *fake_node_item(struct fake_node *node, const char *cid)
 
 struct kubo_pin *fake_node_pin(const struct fake_node *node, const char *cid)
 {
-	return cid_set_find(&node->pins, cid);
+	return cid_set_find(fake_is_claim(cid) ? &node->claims : &node->pins, cid);
 }
 
 struct kubo_pin *fake_node_anchor(const struct fake_node *node, const char *cid)
@@ -146,12 +158,12 @@ void fake_node_put_pin(struct fake_node *node, const char *cid, enum kubo_type t
 	fake_node_drop_pin(node, cid);
 	pin = xcalloc(1, sizeof(*pin));
 	*pin = (struct kubo_pin){ xstrdup(cid), xstrdup(name ? name : ""), type };
-	cid_set_put(&node->pins, pin);
+	cid_set_put(fake_is_claim(cid) ? &node->claims : &node->pins, pin);
 }
 
 void fake_node_drop_pin(struct fake_node *node, const char *cid)
 {
-	pin_free(cid_set_take(&node->pins, cid));
+	pin_free(cid_set_take(fake_is_claim(cid) ? &node->claims : &node->pins, cid));
 }
 
 struct content content_of(const struct cid_set *contents, const char *cid)

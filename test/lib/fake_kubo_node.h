@@ -32,13 +32,17 @@ struct item { /* of one CID on one node */
 };
 
 struct fake_node {
-	struct cid_set pins;  /* struct kubo_pin */
-	struct cid_set items; /* struct item */
+	struct cid_set pins;   /* struct kubo_pin */
+	struct cid_set claims; /* likewise; the pins that hold no content */
+	struct cid_set items;  /* struct item */
 	int64_t default_fetch_us;
 	int64_t down_until_us;
 	struct fake_kubo_knobs knobs;
 	struct fake_kubo_seen seen;
 };
+
+/* Whether it is the CID of a claim (model/claim_token.h). */
+bool fake_is_claim(const char *cid);
 
 void fake_node_free(struct fake_node *node);
 struct item *fake_node_item(struct fake_node *node, const char *cid); /* made if new */

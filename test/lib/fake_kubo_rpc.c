@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "lib/fake_kubo_node.h"
 
 #define HEADERS                                                               \
 	"Access-Control-Allow-Headers: X-Stream-Output, X-Chunked-Output\r\n" \
@@ -64,8 +65,8 @@ struct pin {
 };
 
 struct fake_rpc {
-	struct pin *pins; /* open addressing; `slots` is a power of two */
-	size_t slots, used, n_pins;
+	struct pin *pins;                     /* open addressing; `slots` is a power of two */
+	size_t slots, used, n_pins, n_claims; /* the claims are among the pins */
 	enum fault fault;
 	char on[40];   /* only this command; "": all */
 	char but[520]; /* not for this CID */
@@ -131,6 +132,7 @@ static void drop_pin(struct fake_rpc *rpc, const char *cid)
 	xfree(pin->name);
 	pin->name = NULL;
 	rpc->n_pins--;
+	rpc->n_claims -= fake_is_claim(cid);
 }
 
 static void put_pin(struct fake_rpc *rpc, const char *cid, const char *name, bool recursive)
@@ -149,6 +151,7 @@ static void put_pin(struct fake_rpc *rpc, const char *cid, const char *name, boo
 	pin->recursive = recursive;
 	pin->gone = false;
 	rpc->n_pins++;
+	rpc->n_claims += fake_is_claim(cid);
 }
 
 /* --- answers --------------------------------------------------------------------------- */
@@ -245,7 +248,7 @@ static void pin_add(struct fake_rpc *rpc, struct fake_answer *answer, struct buf
 		answer_failure(out, json);
 		return;
 	}
-	if (!pin && query_is(answer->target, "offline", "true")) {
+	if (!pin && query_is(answer->target, "offline", "true") && !fake_is_claim(answer->cid)) {
 		answer_failure(out, "pin: block was not found locally (offline)");
 		return;
 	}
@@ -375,8 +378,8 @@ static void repo_stat(struct fake_rpc *rpc, struct fake_answer *answer UNUSED, s
 {
 	char json[100];
 
-	snprintf(json, sizeof(json), "{\"RepoSize\":%zu,\"StorageMax\":%llu}\n", 1000 * rpc->n_pins,
-		 (unsigned long long)rpc->capacity);
+	snprintf(json, sizeof(json), "{\"RepoSize\":%zu,\"StorageMax\":%llu}\n",
+		 1000 * (rpc->n_pins - rpc->n_claims), (unsigned long long)rpc->capacity);
 	answer_json(out, json);
 }
 
@@ -619,7 +622,7 @@ static void obey(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *o
 	} else if (strcmp(order, "counts") == 0) {
 		snprintf(json, sizeof(json),
 			 "{\"calls\":%llu,\"pins\":%zu,\"collections\":%llu,\"faults\":%llu}\n",
-			 (unsigned long long)rpc->calls, rpc->n_pins,
+			 (unsigned long long)rpc->calls, rpc->n_pins - rpc->n_claims,
 			 (unsigned long long)rpc->collections, (unsigned long long)rpc->faults);
 		answer_json(out, json);
 	} else {
@@ -649,6 +652,8 @@ static bool faulty(struct fake_rpc *rpc, const char *target)
 
 	query(target, "arg", cid, sizeof(cid));
 	if (rpc->fault == FAULT_NONE || (*cid && strcmp(cid, rpc->but) == 0))
+		return false;
+	if (len > 0 && fake_is_claim(cid)) /* the fault of one command stands for one of content */
 		return false;
 	return len == 0 || (strncmp(target, rpc->on, len) == 0 && strchr("?", target[len]));
 }

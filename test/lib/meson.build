@@ -11,7 +11,7 @@ test('fake_kubo', executable('fake_kubo_test', 'fake_kubo_test.c',
 
 # A node over HTTP, for load tests and misbehaviour.
 fake_kubo_server = executable('fake_kubo_server', 'fake_kubo_server.c', 'fake_kubo_rpc.c',
-  include_directories: test_inc, dependencies: base)
+  include_directories: test_inc, dependencies: fake_kubo)
 
 kubo_server = declare_dependency(
   link_with: static_library('kubo_server', 'kubo_server.c',

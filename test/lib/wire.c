@@ -15,9 +15,9 @@ static bool is_up(const struct wire *wire, struct err *err)
 	return wire->server || err_set(err, ERR_UNAVAILABLE, "the server is down");
 }
 
-static bool crosses(struct wire *wire, const char *method, struct err *err)
+static bool crosses(struct wire *wire, const char *method, bool is_reply, struct err *err)
 {
-	return !wire->crosses || wire->crosses(wire, method, err);
+	return !wire->crosses || wire->crosses(wire, method, is_reply, err);
 }
 
 static void *call(void *ctx, const char *name, const ProtobufCMessage *request,
@@ -29,7 +29,7 @@ static void *call(void *ctx, const char *name, const ProtobufCMessage *request,
 	struct worker_call c;
 	bool ok;
 
-	if (!crosses(wire, name, err) || !is_up(wire, err))
+	if (!crosses(wire, name, false, err) || !is_up(wire, err))
 		return NULL;
 	c = (struct worker_call){
 		wire->server, wire->docs,
@@ -39,7 +39,7 @@ static void *call(void *ctx, const char *name, const ProtobufCMessage *request,
 	wire->running++;
 	ok = method->handler(&c, err);
 	wire->running--;
-	if (!ok || !crosses(wire, name, err))
+	if (!ok || !crosses(wire, name, true, err))
 		return NULL;
 	return grpc_unpack(output, grpc_pack(c.reply, mem), mem);
 }

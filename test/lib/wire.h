@@ -11,7 +11,7 @@ struct wire {
 	struct cluster *server; /* the coordinator; NULL: the server is down */
 	struct documents docs;  /* of the server */
 	/* Called before a request and before a reply travel; false loses it.  May be NULL. */
-	bool (*crosses)(struct wire *wire, const char *method, struct err *err);
+	bool (*crosses)(struct wire *wire, const char *method, bool is_reply, struct err *err);
 	unsigned running; /* calls that use the server now */
 };
 

@@ -13,7 +13,7 @@ SETTINGS = ("id", "cid", "name", "tags", "meta", "mode", "priority", "created", 
 
 
 class Pins(Probe):
-    kinds = ("origin_status", "leftovers", "scrub", "node_checks", "other_store", "holds")
+    kinds = ("origin_status", "leftovers", "scrub", "node_checks", "other_store", "holds", "claim")
 
     def set_up_earlier(self):
         self.it.await_node(self.it.node.id)

@@ -713,7 +713,7 @@ static bool check_store(struct sim *sim, struct store *store, struct arena *mem,
 	struct truth truths[SIM_CIDS];
 	struct peers_seen peers;
 
-	if (!see_peers(sim, store, mem, &peers, err))
+	if (!sim_check_alarms(sim, store, mem, err) || !see_peers(sim, store, mem, &peers, err))
 		return false;
 	for (unsigned c = 0; sim->quota > 0 && c < SIM_CIDS; c++)
 		if (!read_truth(sim, store, c, mem, &truths[c], err))

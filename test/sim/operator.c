@@ -133,7 +133,8 @@ void sim_operator(struct role_fiber *rf)
 	struct sim *sim = p->sim;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
-	while (!sim->operator_done &&
+	/* A node that returns late may still start restore mode. */
+	while ((!sim->operator_done || sim->shape.restores) &&
 	       sim_wait(rf, sim->now + (int64_t)rand_below(&sim->rand.base, 50 * US_PER_S))) {
 		struct err err = { 0 };
 		const bool was_quiet = sim->quiet;
@@ -142,6 +143,8 @@ void sim_operator(struct role_fiber *rf)
 		arena_reset(mem);
 		if (!sim_recover(p, &recovered, &err))
 			ok = false;
+		else if (sim->operator_done)
+			continue;
 		else if (was_quiet)
 			ok = resume_peers(p, mem, &err) && allow_all(p, mem, &err);
 		else if (rand_below(&sim->rand.base, 8) == 0)
@@ -150,7 +153,7 @@ void sim_operator(struct role_fiber *rf)
 			ok = change_a_peer(p, mem, &err);
 		else
 			ok = change_a_denial(p, mem, &err);
-		sim->operator_done = ok && was_quiet && recovered;
+		sim->operator_done |= ok && was_quiet && recovered;
 		if (!ok)
 			sim_trace(sim, "operator: %s", err.text);
 	}

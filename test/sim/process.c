@@ -264,6 +264,7 @@ static struct worker_policy worker_policy(const struct sim *sim)
 		.heartbeat_timeout_us = 5 * US_PER_S,
 		.report_us = 5 * US_PER_S,
 		.compare_us = SIM_SWEEP_US,
+		.claim_us = SIM_CLAIM_US,
 		.scrub_us = scrub_period(&sim->shape),
 		.scrub_rate = 1 << 20,
 		.resync_us = 40 * US_PER_S,

@@ -5,7 +5,8 @@
  * restore the servers stop, and the store is replaced and marked.  From then until the operator's
  * release no copy may go that an acknowledged request wanted, whether or not the store knows it.
  *
- * An unmarked restore also stops the workers, which could notice it.  check_found.c says what holds then.
+ * An unmarked restore also stops the workers, which could notice it.  The same then holds on each node that has got a token
+ * since the backup (rule R25), and check_found.c says what holds on the others.
  */
 #include "role/billing/emitter.h"
 #include "service/billing/accounts.h"
@@ -64,6 +65,7 @@ static bool back_up(struct sim *sim, struct err *err)
 	    !open_invoices_add(&docs, old_invoice(), err))
 		return false;
 	r->backup = store_mem_snapshot(sim->mem);
+	r->backed_up_at = sim->now;
 	r->n_wishes = sim->n_wishes;
 	memcpy(r->wishes, sim->wishes, sizeof(r->wishes));
 	return pay(&docs, err);
@@ -187,12 +189,32 @@ void sim_note_release(struct sim *sim)
 	sim->restore.phase = RELEASED;
 }
 
+void sim_note_token(struct sim *sim, unsigned node, int64_t asked_at)
+{
+	struct sim_restore *r = &sim->restore;
+
+	if (r->phase > BEFORE_BACKUP && r->phase < RESTORED && asked_at > r->backed_up_at)
+		r->is_witnessed[node] = true;
+}
+
+bool sim_check_alarms(struct sim *sim, struct store *store, struct arena *mem, struct err *err)
+{
+	struct holds holds;
+
+	if (!recovery_read(&(struct documents){ .store = store, .clock = &sim->clock }, mem, &holds,
+			   err))
+		return false;
+	if (holds.epoch > 0 && !sim->shape.restores)
+		sim_violated(sim, "restore mode has started although the store never went back");
+	return true;
+}
+
 void sim_check_restore(struct sim *sim, unsigned node, unsigned c, int64_t checked_at)
 {
 	const struct sim_restore *r = &sim->restore;
 
 	sim_check_orphan(sim, node, c);
-	if (sim->shape.unmarked)
+	if (sim->shape.unmarked && !r->is_witnessed[node])
 		return;
 	if (r->phase == RESTORED && checked_at > r->restored_at &&
 	    r->wanted_until[c] > sim_wall(sim))

@@ -24,7 +24,7 @@
  *
  * Every bus message and worker call passes through its encoder, decoder and checks (lib/wire.h).  In a
  * quarter of the worlds billing runs, and the store is backed up and later restored (restore.c).
- * In half of those it is rolled back instead, without billing, and nobody marks it.
+ * In half of those it is rolled back instead, without billing, and only the claims on the nodes can show that.
  *
  * Then the faults stop.  sim_check() (check.c) tells whether actual == desired and every
  * acknowledged request, change and deletion is honoured; the world has come to rest when
@@ -61,6 +61,7 @@
 #define SIM_EXPIRING_US (30 * US_PER_S)  /* between two looks for what expires */
 #define SIM_FORGET_US   (240 * US_PER_S) /* after which rows of what ended go */
 #define SIM_SWEEP_US    (180 * US_PER_S) /* between two sweeps, and two comparisons */
+#define SIM_CLAIM_US    (15 * US_PER_S)  /* between two tokens of a claim */
 
 struct sim;
 struct process;
@@ -136,6 +137,7 @@ struct process {
 	struct reconciler *reconciler;    /* likewise */
 	struct sim_relay *relay;          /* of a core in a world with deliveries; else NULL */
 	struct worker *worker;            /* of a worker that runs; else NULL */
+	int64_t claim_asked_at;           /* mono; when its last call about a claim began */
 	struct role_fiber roles[9 + 2 * SIM_LANES];
 	unsigned n_roles, n_running;
 };
@@ -172,8 +174,9 @@ enum restore_phase { BEFORE_BACKUP, BACKED_UP, STOPPING, RESTORED, RELEASED };
 
 struct sim_restore {
 	enum restore_phase phase;
-	int64_t next_at;     /* mono; of the backup, the restore or the release */
-	int64_t restored_at; /* mono */
+	int64_t next_at;                   /* mono; of the backup, the restore or the release */
+	int64_t backed_up_at, restored_at; /* mono */
+	bool is_witnessed[SIM_NODES]; /* the node has got a token that the backup cannot know */
 	struct store_mem *backup;
 	struct wish wishes[SIM_WISHES]; /* as they were at the backup */
 	unsigned n_wishes;
@@ -438,6 +441,10 @@ static inline bool sim_servers_run(const struct sim *sim)
 }
 /* An operator's order to release is about to be given. */
 void sim_note_release(struct sim *sim);
+/* A node has taken a token that was asked for at that time (mono). */
+void sim_note_token(struct sim *sim, unsigned node, int64_t asked_at);
+/* R25: no claim starts restore mode unless the store went back. */
+bool sim_check_alarms(struct sim *sim, struct store *store, struct arena *mem, struct err *err);
 /* R13: a removal of CID `c`, which was checked at `checked_at` (mono), has begun. */
 void sim_check_restore(struct sim *sim, unsigned node, unsigned c, int64_t checked_at);
 /* The operator's part: releases, and resumes billing.  *done: nothing is left to do. */

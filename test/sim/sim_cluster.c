@@ -2,10 +2,12 @@
 #include "sim.h"
 
 /* One direction of a call. */
-static bool crosses(struct wire *wire, const char *method, struct err *err)
+static bool crosses(struct wire *wire, const char *method, bool is_reply, struct err *err)
 {
 	struct process *p = CONTAINER_OF(wire, struct process, wire);
 
+	if (!is_reply && strcmp(method, "JudgeClaim") == 0)
+		p->claim_asked_at = p->sim->now;
 	sim_yield(p->sim);
 	return !sim_chance(p->sim, p->sim->fault.call) ||
 	       err_set(err, ERR_TIMEOUT, "the worker's call %s was lost", method);

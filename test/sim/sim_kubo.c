@@ -5,6 +5,7 @@
 
 #include "base/alloc.h"
 #include "kubo/kubo_ops.h"
+#include "lib/fake_kubo_node.h"
 #include "sim.h"
 
 struct sim_kubo {
@@ -13,6 +14,8 @@ struct sim_kubo {
 	struct kubo *fake;
 	unsigned world_node[2 * SIM_NODES]; /* by node index of this client; a node may be there
 					       twice */
+	uint64_t token_op[2 * SIM_NODES];   /* the last pin/add of a claim */
+	int64_t token_asked_at[2 * SIM_NODES];
 };
 
 static struct sim_kubo *downcast(struct kubo *kubo)
@@ -40,6 +43,10 @@ static bool sim_start(struct kubo *kubo, const struct kubo_op *op, uint64_t id, 
 	sim_yield(sim);
 	if (k->process->killed)
 		return err_set(err, ERR_CANCELED, "killed");
+	if (op->kind == KUBO_PIN_ADD && fake_is_claim(op->cid)) {
+		k->token_op[op->node] = id;
+		k->token_asked_at[op->node] = k->process->claim_asked_at;
+	}
 	if (op->kind == KUBO_PIN_LS)
 		sim_probe(sim, k->world_node[op->node], op->cid);
 	if (op->kind == KUBO_DAG_EXPORT)
@@ -65,6 +72,9 @@ static bool sim_next(struct kubo *kubo, int64_t until_mono_us, struct kubo_done 
 		return false;
 	if (out->kind == KUBO_PIN_ADD || out->kind == KUBO_REPO_STAT)
 		sim_check_room(k->process->sim, k->world_node[out->node]);
+	if (out->id == k->token_op[out->node] && out->outcome == KUBO_OK)
+		sim_note_token(k->process->sim, k->world_node[out->node],
+			       k->token_asked_at[out->node]);
 	if (out->kind == KUBO_DAG_EXPORT && out->outcome == KUBO_OK)
 		sim_read_done(k->process->sim, k->world_node[out->node], out->id);
 	return true;

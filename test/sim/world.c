@@ -154,6 +154,7 @@ static void lose_repository(struct sim *sim, unsigned n)
 			sim_lose_pin(sim, n, c);
 	}
 	fake_kubo_lose_repo(sim->kubos, n);
+	sim->restore.is_witnessed[n] = false;
 }
 
 /* What nobody could give can be had from now on. */

@@ -8,6 +8,7 @@
 #include "kubo/exchange.h"
 #include "kubo/kubo_curl.h"
 #include "model/multiaddr.h"
+#include "role/worker/pin_name.h"
 #include "json/json_writer.h"
 
 struct source {
@@ -73,7 +74,8 @@ static bool download(struct source *s, enum kubo_type type, FILE *out, struct er
 		if (!next_result(s, &done, err))
 			return false;
 		for (unsigned i = 0; i < done.list.n; i++)
-			write_pin(&done.list.pins[i], out);
+			if (!pin_name_is_auxiliary(done.list.pins[i].name))
+				write_pin(&done.list.pins[i], out);
 	} while (done.more);
 	return true;
 }

@@ -298,6 +298,38 @@ static bool holdings(struct cluster *cluster, uint32_t peer_no, uint16_t pb, uin
 	return true;
 }
 
+static bool judge_claim(struct cluster *cluster, uint32_t peer_no, const struct claim_sight *sight,
+			struct claim_answer *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbClaimSight *request = PB_NEW(claim_sight, mem);
+	const PbClaimAnswer *reply;
+
+	request->peer = peer_no;
+	request->claim = claim_of(cluster, peer_no, mem);
+	request->tokens = arena_new_array(mem, PbClaimToken *, sight->tokens.n);
+	request->n_tokens = sight->tokens.n;
+	for (size_t i = 0; i < sight->tokens.n; i++)
+		request->tokens[i] = pb_of_token(&sight->tokens.at[i], mem);
+	request->listed = sight->is_listed;
+	request->holder = sight->is_holder;
+	request->still_us = sight->still_us;
+	request->first_counter = sight->first_counter;
+	request->wants_token = sight->wants_token;
+	request->random = sight->random;
+	request->interval_us = sight->interval_us;
+	reply = CALL("JudgeClaim", request, claim_answer);
+	if (!reply)
+		return false;
+	if (reply->verdict >= CLAIM_FORKED || reply->wait_us < 0)
+		return err_set(err, ERR_INVALID, "the server's verdict on a claim is malformed");
+	*out = (struct claim_answer){ .verdict = reply->verdict,
+				      .wait_us = reply->wait_us,
+				      .is_contested = reply->contested,
+				      .went_back = reply->went_back };
+	return !reply->next || pb_to_token(reply->next, &out->next, err);
+}
+
 static bool check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin_check *checks,
 			 size_t n, struct arena *mem, struct err *err)
 {
@@ -409,6 +441,7 @@ struct cluster *remote_cluster_over(struct cluster_transport transport, struct c
 		.deny_changes = deny_changes,
 		.allowance = allowance,
 		.owns_pin = owns_pin,
+		.judge_claim = judge_claim,
 		.check_unpins = check_unpins,
 	};
 	struct remote_cluster *c = xmalloc(sizeof(*c));

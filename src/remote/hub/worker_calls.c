@@ -367,6 +367,48 @@ static bool call_holdings(struct worker_call *call, struct err *err)
 	return reply_with(call, &out->base);
 }
 
+static bool read_sight(const PbClaimSight *in, struct claim_sight *out, struct err *err)
+{
+	struct claim_token token = { .counter = 1,
+				     .random = in->random,
+				     .interval_us = in->interval_us };
+
+	if (!claim_token_is_valid(&token) || in->still_us < 0 || in->n_tokens > CLAIM_TOKENS_MAX)
+		return err_set(err, ERR_INVALID, "the worker's view of a claim is out of range");
+	*out = (struct claim_sight){ .is_listed = in->listed,
+				     .is_holder = in->holder,
+				     .still_us = in->still_us,
+				     .first_counter = in->first_counter,
+				     .wants_token = in->wants_token,
+				     .random = in->random,
+				     .interval_us = in->interval_us };
+	for (size_t i = 0; i < in->n_tokens; i++) {
+		if (!pb_to_token(in->tokens[i], &token, err))
+			return false;
+		claim_tokens_add(&out->tokens, token);
+	}
+	return true;
+}
+
+static bool call_judge_claim(struct worker_call *call, struct err *err)
+{
+	PbClaimAnswer *out = PB_NEW(claim_answer, call->mem);
+	const PbClaimSight *in = call->request;
+	struct claim_answer answer;
+	struct claim_sight sight;
+
+	if (!check_peer(call, in->peer, in->claim, PEER_USE_SERVE, err) ||
+	    !read_sight(in, &sight, err) ||
+	    !cluster_judge_claim(call->cluster, in->peer, &sight, &answer, err))
+		return false;
+	out->verdict = answer.verdict;
+	out->wait_us = answer.wait_us;
+	out->contested = answer.is_contested;
+	out->went_back = answer.went_back;
+	out->next = answer.next.counter > 0 ? pb_of_token(&answer.next, call->mem) : NULL;
+	return reply_with(call, &out->base);
+}
+
 static bool call_check_unpins(struct worker_call *call, struct err *err)
 {
 	const PbUnpinChecks *in = call->request;
@@ -453,6 +495,7 @@ const struct worker_method worker_methods[WORKER_METHODS] = {
 	{ "OwnsPin", PB_TYPE(pin_query), call_owns_pin },
 	{ "CheckUnpins", PB_TYPE(unpin_checks), call_check_unpins },
 	{ "GetAllowance", PB_TYPE(peer_query), call_allowance },
+	{ "JudgeClaim", PB_TYPE(claim_sight), call_judge_claim },
 };
 
 const struct worker_method *worker_method(const char *name)

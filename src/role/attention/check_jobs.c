@@ -43,6 +43,13 @@ static const char *remedy_for_check(const struct job_failure *f, struct arena *m
 			    f->peer, strcmp(f->job, JOB_DROP) == 0 ? " --deep" : "");
 }
 
+static const char *remedy_for_claim(const struct job_failure *f UNUSED, struct arena *mem UNUSED)
+{
+	return "If a second server runs on a copy of this store, stop the one that you do not "
+	       "need. "
+	       "Otherwise look at the log of Kubo.";
+}
+
 static const char *remedy_for_unpin(const struct job_failure *f, struct arena *mem)
 {
 	if (!kubo_is_blocked(f->reason))
@@ -96,6 +103,10 @@ static const struct job_item {
 	  .code = ATTENTION_NODE_JOBS_FAILING,
 	  .type = SUBJECT_NODE,
 	  .remedy = remedy_for_check },
+	{ .job = JOB_CLAIM,
+	  .code = ATTENTION_NODE_JOBS_FAILING,
+	  .type = SUBJECT_NODE,
+	  .remedy = remedy_for_claim },
 	{ .job = JOB_DROP,
 	  .code = ATTENTION_NODE_JOBS_FAILING,
 	  .type = SUBJECT_NODE,

@@ -118,7 +118,7 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 	[ATTENTION_RESTORE_MODE] = {
 		.name = "restore_mode",
 		.severity = SEVERITY_WARNING,
-		.one = "The store was restored from a backup. No copy is unpinned, no pin expires and no old record is deleted until you resume.",
+		.one = "The store was restored from a backup, rolled back or copied, so it is in restore mode. No copy is unpinned, no pin expires and no old record is deleted until you resume.",
 		.command = "pinfold resume",
 	},
 	[ATTENTION_SERVICE_CLOSED] = {

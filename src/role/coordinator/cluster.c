@@ -14,6 +14,7 @@
 #include "role/coordinator/peer_cache.h"
 #include "service/adoption.h"
 #include "service/deny.h"
+#include "service/node_claims.h"
 #include "service/recovery.h"
 
 struct coordinator {
@@ -414,6 +415,16 @@ static bool local_owns_pin(struct cluster *base, struct slice cid, struct slice 
 	return true;
 }
 
+static bool local_judge_claim(struct cluster *base, uint32_t peer_no,
+			      const struct claim_sight *sight, struct claim_answer *out,
+			      struct err *err)
+{
+	const struct coordinator *c = downcast(base);
+
+	return node_claims_judge(&(struct documents){ .store = c->store, .clock = c->clock },
+				 peer_no, sight, out, err);
+}
+
 static bool answers(const struct peers *peers, uint32_t peer_no)
 {
 	for (size_t i = 0; i < peers->n; i++)
@@ -710,6 +721,7 @@ struct cluster *cluster_new(struct store *store, struct clock *clock, struct pee
 		.deny_changes = local_deny_changes,
 		.allowance = local_allowance,
 		.owns_pin = local_owns_pin,
+		.judge_claim = local_judge_claim,
 		.check_unpins = local_check_unpins,
 	};
 	struct coordinator *c = xcalloc(1, sizeof(*c));

@@ -13,6 +13,7 @@
 
 #include "bus/bus.h"
 #include "service/allowance.h"
+#include "service/claim_rules.h"
 #include "service/leftovers.h"
 #include "service/node_checks.h"
 #include "service/peers.h"
@@ -123,6 +124,10 @@ bool cluster_deny_changes(struct cluster *cluster, uint64_t *n, struct err *err)
 /* Whether a migration took ownership of the Kubo pins of `cid` that are called `name`. */
 bool cluster_owns_pin(struct cluster *cluster, struct slice cid, struct slice peer_id,
 		      struct slice name, bool *owned, struct err *err) MUST_CHECK;
+
+/* node_claims_judge(). */
+bool cluster_judge_claim(struct cluster *cluster, uint32_t peer_no, const struct claim_sight *sight,
+			 struct claim_answer *out, struct err *err) MUST_CHECK;
 
 /* Another peer's copy that a removal relies on. */
 struct witness {

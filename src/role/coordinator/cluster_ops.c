@@ -79,6 +79,12 @@ bool cluster_owns_pin(struct cluster *cluster, struct slice cid, struct slice pe
 	return cluster->ops->owns_pin(cluster, cid, peer_id, name, owned, err);
 }
 
+bool cluster_judge_claim(struct cluster *cluster, uint32_t peer_no, const struct claim_sight *sight,
+			 struct claim_answer *out, struct err *err)
+{
+	return cluster->ops->judge_claim(cluster, peer_no, sight, out, err);
+}
+
 bool cluster_check_unpins(struct cluster *cluster, uint32_t peer_no, struct unpin_check *checks,
 			  size_t n, struct arena *mem, struct err *err)
 {

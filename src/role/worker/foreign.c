@@ -52,7 +52,7 @@ static bool is_foreign(struct foreign *f, const struct kubo_pin *pin, bool *out,
 	struct err none_of_ours;
 	struct cid cid;
 
-	*out = !pin_name_is_ours(f->ours, pin->name);
+	*out = !pin_name_is_ours(f->ours, pin->name) && !pin_name_is_auxiliary(pin->name);
 	if (!*out || !cid_parse(slice_str(pin->cid), &cid, NULL, &none_of_ours))
 		return true;
 	arena_reset(f->mem);

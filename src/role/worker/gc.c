@@ -120,6 +120,13 @@ static void compare_first(struct node *node)
 	sharing_begin(node);
 }
 
+/* Fetches go on meanwhile. */
+static void wait_for_claim(struct node *node)
+{
+	node->gc.phase = GC_COMPARING;
+	node->gc.until = node_mono_us(node) + COMPARING_MAX_US;
+}
+
 /* With a count that is too low, a collection would delete the blocks of a lost pin. */
 static void assert_counts(struct node *node)
 {
@@ -144,7 +151,7 @@ static bool has_compared(const struct node *node)
 	if (node->gc.compared_at == 0 || node->counts.rescue > 0 ||
 	    atomic_load(&node->gc.loans) > 0)
 		return false;
-	if (node->sharing.phase != SHARING_DONE)
+	if (node->sharing.phase != SHARING_DONE || claim_is_awaited(node))
 		return false;
 	if (node->counts.untried > 0 || node->syncing) /* the store may have more of them */
 		return false;
@@ -212,6 +219,8 @@ static void step_comparing(struct node *node, int64_t *due_us)
 		give_up(node,
 			"its disk is too full to restore lost pins, whose blocks a collection "
 			"would delete; free some space on it");
+	} else if (node->gc.until <= now && claim_is_awaited(node)) {
+		give_up(node, "the claim on the node could not be checked in time");
 	} else if (node->gc.until <= now) {
 		give_up(node,
 			"the inventory check or the repair of lost pins did not finish in time");
@@ -249,6 +258,8 @@ static bool start_run(struct node *node, struct err *err)
 
 static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 {
+	enum claim_result claim;
+
 	if (node->protection.error[0]) {
 		give_up(node, arena_printf(node->worker->mem, "%s%s", node->protection.error,
 					   advice(node)));
@@ -260,7 +271,14 @@ static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 		return true;
 	if (node_is_due(node, node->gc.until, due_us))
 		node_break_off(node, true);
-	if (node->n_calls > 0)
+	if (node->n_calls > 0 || node->n_leaving > 0)
+		return true;
+	claim = claim_check(node);
+	if (claim == CLAIM_REFUSED)
+		give_up(node, claim_refusal(node));
+	if (claim == CLAIM_DEFERRED)
+		wait_for_claim(node);
+	if (claim != CLAIM_GRANTED)
 		return true;
 	assert_counts(node);
 	assert(node->counts.untried == 0);

@@ -32,6 +32,7 @@ void node_deinit(struct node *node)
 	protect_reset(node);
 	buf_free(&node->sync_paused_at);
 	xfree(node->scrub.orders);
+	xfree(node->leaving);
 	read_queue_clear(&node->scrub.queue);
 }
 
@@ -52,7 +53,7 @@ static void drop_work(struct node *node)
 	struct worker *w = node->worker;
 
 	for (struct call *call = LIST_FIRST(&w->calls); call; call = LIST_NEXT(call, running)) {
-		if (call->node != node || call->kind == KUBO_ID)
+		if (call->node != node || call->kind == KUBO_ID || call->orphan)
 			continue;
 		call->orphan = true;
 		kubo_cancel(w->options.kubo, call->id);
@@ -78,6 +79,7 @@ static void drop_work(struct node *node)
 	protect_reset(node);
 	node->syncing = node->subscribed = false;
 	node->faults = (struct node_faults){ 0 };
+	node->claim = (struct claim){ 0 };
 	jobs_clear_peer(w->jobs, node->peer_no);
 	node->peer_no = 0;
 	node->knows_epoch = node->checked = false;
@@ -98,6 +100,7 @@ static void drop_work(struct node *node)
 void node_leave(struct node *node)
 {
 	log_info("stopped managing the node at %s", node->options.kubo.url);
+	claim_abandon(node);
 	drop_work(node);
 	node->state = NODE_GONE;
 	node->worker->n_driven--;
@@ -277,6 +280,7 @@ static bool node_up(struct node *node, const struct kubo_node_id *who, struct er
 	node->syncing = true;
 	sync_rewind(node);
 	node->compare_at = 0;
+	claim_restart_watch(node);
 	recent_forget(&node->scrub.queue, NULL); /* its repository may have been replaced */
 	log_info("node %u is up: %s at %s", node->peer_no, who->peer_id, node->options.kubo.url);
 	node->limits.full_at = node->limits.full_for_us = 0;
@@ -469,6 +473,8 @@ static bool take_id(struct node *node, const struct kubo_done *done, struct err 
 
 bool node_answered(struct node *node, const struct kubo_done *done, struct err *err)
 {
+	if (done->id == node->claim.op)
+		return claim_done(node, done, err);
 	if (done->id == node->direct_pins.op)
 		direct_pins_take(node, done);
 	else if (done->id == node->protection.op)

@@ -180,6 +180,11 @@ void inventory_hurry(struct node *node)
 		kubo_set_rate(node->worker->options.kubo, node->inventory->op, 0);
 }
 
+void inventory_repeat(struct node *node)
+{
+	node->repeats_check = true;
+}
+
 void inventory_see_size(struct node *node, uint64_t used_bytes)
 {
 	const uint64_t loss = node->used_bytes > used_bytes ? node->used_bytes - used_bytes : 0;
@@ -193,6 +198,8 @@ bool inventory_is_due(const struct node *node, int64_t now_us)
 {
 	if (node->inventory)
 		return false;
+	if (node->repeats_check)
+		return true;
 	return now_us >= node->compare_at || (node->has_shrunk && now_us >= node->shrink_check_at);
 }
 
@@ -205,7 +212,7 @@ bool inventory_start(struct node *node, struct err *err)
 	node->inventory = xcalloc(1, sizeof(*node->inventory));
 	node->inventory->op = op;
 	node->inventory->for_shrink = node->has_shrunk && node_mono_us(node) < node->compare_at;
-	node->has_shrunk = false;
+	node->has_shrunk = node->repeats_check = false;
 	node->inventory->began_at = node_wall_us(node);
 	node->inventory->epoch = node->epoch;
 	node->inventory->for_gc = node->gc.phase == GC_COMPARING;
@@ -391,7 +398,9 @@ static void note_other_store(struct node *node, const struct cid *cid, const cha
 	struct err err;
 	bool owned;
 
-	if (id.len == 0 || !add_store(&node->inventory->seen_stores, id))
+	if (id.len == 0 || slice_eq_str(id, node->worker->store_id))
+		return;
+	if (!add_store(&node->inventory->seen_stores, id))
 		return;
 	if (!cluster_owns_pin(node->worker->options.cluster, cid_slice(cid),
 			      slice_str(node->peer_id), slice_str(name), &owned, &err) ||
@@ -413,6 +422,11 @@ static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *
 	}
 	if (cid_eq(&cid, &node->faults.pin)) /* its test removes it */
 		return true;
+	if (pin_name_is_auxiliary(pin->name)) {
+		if (first)
+			note_other_store(node, &cid, pin->name);
+		return true;
+	}
 	ours = pin_name_is_ours(node->worker->pin_name, pin->name);
 	if (first)
 		note_pin(inv, &cid, ours);

@@ -15,6 +15,7 @@
 
 #include "base/locked.h"
 #include "base/map.h"
+#include "role/worker/claim.h"
 #include "role/worker/direct_pins.h"
 #include "role/worker/faults.h"
 #include "role/worker/hash_trust.h"
@@ -128,8 +129,9 @@ struct node {
 	size_t owed;  /* reports that its tasks, but for the patient ones, and its comparison will
 			give yet; as counted in its last step */
 	bool crowded; /* nothing is begun until what was told is taken */
-	struct cid *leaving; /* in the arena of the step: what a last look is due at */
+	struct cid *leaving; /* heap; the tasks that wait for their pre-unpin check */
 	size_t n_leaving, leaving_cap;
+	bool has_deferred; /* tasks that wait for the claim */
 	struct direct_pins direct_pins;
 
 	/* confirmations */
@@ -143,6 +145,7 @@ struct node {
 	int64_t compared_at;         /* wall */
 	uint64_t foreign, surplus;
 	struct store_ids other_stores;
+	bool repeats_check;      /* when the running one has ended */
 	bool has_shrunk;         /* its repository, without a collection; a check is to follow */
 	int64_t shrink_check_at; /* mono; not before */
 	struct uploaded_list uploaded; /* under the worker's lock */
@@ -192,6 +195,7 @@ struct node {
 	size_t n_leftovers;
 
 	struct node_faults faults;
+	struct claim claim;
 	struct fault_questions questions;
 	struct node_limits limits;
 	struct protection protection;
@@ -240,8 +244,9 @@ struct copy node_found_report(const struct node *node, enum copy_found found, ui
 struct worker {
 	struct worker_options options;
 	struct worker_policy policy;
-	char pin_name[64];   /* "pinfold/<store id>" */
-	struct node **nodes; /* they stay where they are: calls and tasks point to them; added to
+	char pin_name[64];    /* "pinfold/<store id>" */
+	const char *store_id; /* the end of that */
+	struct node **nodes;  /* they stay where they are: calls and tasks point to them; added to
 				under the lock, and their options never change */
 	unsigned n_nodes;
 	unsigned n_driven; /* those that were not dropped: they share the room on the bus */
@@ -474,6 +479,8 @@ bool node_report_copy(struct node *node, struct slice cid, const struct copy *ob
 		      struct err *err) MUST_CHECK;
 /* Has the pre-unpin check decide about the task after this step's calls. */
 void unpin_ask(struct node *node, const struct task *task);
+/* The claim is granted: ends the wait of the removals that it has deferred. */
+void unpin_resume_deferred(struct node *node, int64_t *due_us);
 
 /* Reports a failed attempt of a removal to the worker's jobs. */
 void unpin_report_failure(struct node *node, struct task *task, const char *reason);
@@ -651,7 +658,8 @@ bool inventory_take(struct node *node, const struct kubo_done *done, struct err 
 bool inventory_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 /* Tells a running check that the node has the pin now, although its list may lack it. */
 void inventory_note_pinned(struct inventory *inventory, const struct cid *cid); /* NULL is fine */
-void inventory_hurry(struct node *node); /* a running list stops yielding to fetches */
+void inventory_repeat(struct node *node); /* another check starts as soon as none is running */
+void inventory_hurry(struct node *node);  /* a running list stops yielding to fetches */
 /* True while the node is sending its list of pins. */
 bool inventory_is_listing(const struct inventory *inventory); /* NULL: false */
 /* How many reports it may give yet. */

@@ -39,6 +39,21 @@ void pin_name_over(const char *ours, const char *direct, char out[KUBO_NAME_MAX 
 	out[n] = '\0';
 }
 
+bool pin_name_is(const char *ours, const char *end, const char *name)
+{
+	const char *after = rest(ours, name);
+
+	return after && strcmp(after, end) == 0;
+}
+
+bool pin_name_is_auxiliary(const char *name)
+{
+	const char *id = rest("pinfold/", name);
+	const char *end = id ? strchr(id, ' ') : NULL;
+
+	return end && strcmp(end, PIN_NAME_CLAIM) == 0;
+}
+
 struct slice pin_name_store(const char *name)
 {
 	const char *id = rest("pinfold/", name);

@@ -3,6 +3,7 @@
  *
  *	pinfold/<store id>                    made by us
  *	pinfold/<store id> direct=<name>      made by us over a direct pin of the user's own
+ *	pinfold/<store id> claim              the store's claim on the node: see claim.h
  *
  * Kubo holds one pin of a CID: pinning it recursively replaces a direct pin.  So that the
  * user's own comes back when ours goes, ours says what it hides: the node itself remembers,
@@ -25,6 +26,15 @@ const char *pin_name_hidden(const char *ours, const char *name);
 /* The name for a pin of ours over the user's direct pin called `direct`.  Of that name stays
  * what Kubo's bound leaves room for, without control characters. */
 void pin_name_over(const char *ours, const char *direct, char out[KUBO_NAME_MAX + 1]);
+
+/* The ends of the names of pins that are not content.  Only the name shows that, because a tenant can pin any CID. */
+#define PIN_NAME_CLAIM " claim"
+
+/* Whether the name is `ours` with that end. */
+bool pin_name_is(const char *ours, const char *end, const char *name);
+
+/* Whether it has such an end, and belongs to any store. */
+bool pin_name_is_auxiliary(const char *name);
 
 #define STORE_ID_LEN 26
 

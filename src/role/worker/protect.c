@@ -125,7 +125,7 @@ static bool list_page(struct node *node, struct err *err)
 /* On the entry of `cid`, or with NULL on the directory. */
 static bool call(struct node *node, enum kubo_kind kind, const struct cid *cid, struct err *err)
 {
-	const char *store_id = strchr(node->worker->pin_name, '/') + 1;
+	const char *store_id = node->worker->store_id;
 	char text[CID_TEXT_MAX] = "";
 
 	assert(!node->gc.op);

@@ -97,7 +97,8 @@ static bool may_remove(const struct node *node)
 
 	if (node->gc.phase == GC_RUNNING || (node->gc.phase == GC_DRAINING && fetches == 0))
 		return false;
-	return may_call(node) && node->n_calls - fetches + node->n_confirming < CALLS_MAX;
+	return may_call(node) &&
+	       node->n_calls - fetches + node->n_confirming + node->n_leaving < CALLS_MAX;
 }
 
 static bool may_fetch(const struct node *node, bool newcomer)
@@ -227,7 +228,7 @@ static void owe(struct node *node, size_t reports)
 
 static size_t count_owed(struct node *node)
 {
-	size_t owed = inventory_owes(node->inventory) + node->n_confirming;
+	size_t owed = inventory_owes(node->inventory) + node->n_confirming + node->n_leaving;
 
 	FOR_EACH_RUNNING (t, node)
 		owed += owed_by(t);
@@ -248,7 +249,8 @@ static size_t room_to_tell(struct node *node)
 
 	if (share > owed + 1)
 		return (share - owed) / 2;
-	return room > 1 && node->n_calls == node->n_patient && node->n_confirming == 0;
+	return room > 1 && node->n_calls == node->n_patient &&
+	       node->n_confirming + node->n_leaving == 0;
 }
 
 /* Fetches that get something may last for hours.  Where they have used the share up, removals and
@@ -257,7 +259,7 @@ static bool room_beside(const struct node *node)
 {
 	const struct worker *w = node->worker;
 
-	return node->n_calls == node->n_fetching + node->n_patient &&
+	return node->n_calls == node->n_fetching + node->n_patient && node->n_leaving == 0 &&
 	       bus_room(w->options.bus, BUS_PIN_STATUS, 0) > w->owed;
 }
 

@@ -150,6 +150,7 @@ struct task {
 	struct confirmation *confirmation; /* of a removal, for its current turn; see confirm.c */
 	unsigned resume_round;             /* the last one in which its limit was checked */
 	bool unpin_fails;                  /* it is a subject of JOB_UNPIN */
+	bool is_deferred;                  /* its removal waits for the node's claim */
 };
 
 LIST_HEAD(task_list, task);

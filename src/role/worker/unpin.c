@@ -1,4 +1,5 @@
 /* unpin.c -- the pre-unpin check (rule R11), and the report of removals that keep failing. */
+#include "base/alloc.h"
 #include "planning/wanted.h"
 #include "role/worker/node.h"
 
@@ -48,8 +49,10 @@ void unpin_clear_failure(struct node *node, struct task *t)
 
 void unpin_ask(struct node *node, const struct task *t)
 {
-	node->leaving = arena_grow(node->worker->mem, node->leaving, node->n_leaving,
-				   &node->leaving_cap, sizeof(*node->leaving));
+	if (node->n_leaving == node->leaving_cap) {
+		node->leaving_cap = 2 * node->leaving_cap + CALLS_MAX;
+		node->leaving = xrealloc(node->leaving, node->leaving_cap * sizeof(*node->leaving));
+	}
 	node->leaving[node->n_leaving++] = t->cid;
 }
 
@@ -61,6 +64,29 @@ static struct task *leaving(const struct node *node, const struct cid *cid)
 	return t && t->step == TASK_CHECKING ? t : NULL;
 }
 
+/* Rule R25.  After a failure the next round comes soon, and any round that grants the claim ends the wait. */
+static void defer(struct node *node, struct task *t)
+{
+	t->is_deferred = node->has_deferred = true;
+	task_tell(node, t,
+		  EVENT(RETRY_AT,
+			.at_us = node_mono_us(node) +
+				 CLAIM_RESTORE_INTERVALS * node->worker->policy.claim_us));
+}
+
+void unpin_resume_deferred(struct node *node, int64_t *due_us)
+{
+	if (!node->has_deferred)
+		return;
+	node->has_deferred = false;
+	*due_us = node_mono_us(node);
+	FOR_EACH_TASK (t, &node->journal) {
+		if (t->is_deferred && t->turn.place == TURN_RETRY)
+			task_tell(node, t, EVENT(REQUEUE));
+		t->is_deferred = false;
+	}
+}
+
 /* A removal asks for confirmations once in a turn.  If they do not suffice, the copy is reported
  * as still pinned, and a planner orders the removal again later. */
 static bool follow_verdict(struct node *node, struct task *t, const struct unpin_check *check,
@@ -69,6 +95,10 @@ static bool follow_verdict(struct node *node, struct task *t, const struct unpin
 	struct task_event event = { .kind = EVENT_CHECKED, .yes = check->verdict == UNPIN_REMOVE };
 	struct witness sole;
 
+	if (check->verdict != UNPIN_KEEP && claim_check(node) != CLAIM_GRANTED) {
+		defer(node, t);
+		return true;
+	}
 	if (check->narrows)
 		return task_send(node, t, event, err);
 	if (check->verdict == UNPIN_CONFIRM && !t->confirmation)
@@ -123,16 +153,18 @@ static bool check_each(struct node *node, const struct cid *cids, size_t n, stru
 	return true;
 }
 
+/* The claim is read first, so that the store which answers is one that the node has witnessed. */
 bool node_look_last(struct node *node, struct err *err)
 {
-	const struct cid *cids = node->leaving;
-	size_t n = node->n_leaving;
+	const size_t n = node->n_leaving;
+	struct cid *cids;
 	bool ok;
 
-	node->leaving = NULL;
-	node->n_leaving = node->leaving_cap = 0;
-	if (n == 0)
+	if (n == 0 || claim_check(node) == CLAIM_PENDING)
 		return true;
+	cids = memcpy(arena_new_array(node->worker->mem, struct cid, n), node->leaving,
+		      n * sizeof(*cids));
+	node->n_leaving = 0;
 	ok = check_batch(node, cids, n, err) ||
 	     (row_at_fault(err) && check_each(node, cids, n, err));
 	for (size_t i = 0; i < n; i++) {

@@ -9,10 +9,11 @@
 #include "role/worker/node.h"
 
 #define TAKE_MAX        256               /* assignments taken at once */
-#define OWN_CALLS       9                 /* signs of life, lists and a collection: on one node */
+#define OWN_CALLS       10                /* signs of life, lists and a collection: on one node */
 #define RESULTS_MAX     256               /* of Kubo calls, before the nodes have their turn */
 #define QUICK_FETCH_US  (200 * US_PER_MS) /* an earlier report comes with the end of its fetch */
 #define RESOLVE_LOOK_US (20 * US_PER_MS)  /* between two looks at names being looked up */
+#define RELEASE_US      (2 * US_PER_S)    /* that a stop waits for the nodes */
 
 /* ---- calls ------------------------------------------------------------------------- */
 
@@ -130,6 +131,7 @@ bool worker_new(const struct worker_options *options, struct worker **out, struc
 	TAILQ_INIT(&w->questions);
 	pthread_mutex_init(&w->lock, NULL);
 	snprintf(w->pin_name, sizeof(w->pin_name), "pinfold/%s", options->store_id);
+	w->store_id = strchr(w->pin_name, '/') + 1;
 	for (unsigned i = 0; i < options->n_nodes; i++) {
 		struct worker_node_options kept = keep_options(w->kept, &options->nodes[i]);
 
@@ -325,7 +327,7 @@ static void show(struct worker *w)
 			.peer_no = node->peer_no,
 			.queued = node->turn.n_fresh + node->removals.n_fresh,
 			.retrying = node->turn.n_retries + node->removals.n_retries,
-			.active = node->n_calls + node->n_confirming,
+			.active = node->n_calls + node->n_confirming + (unsigned)node->n_leaving,
 			.patient = node->n_patient,
 			.pinned = node->pinned,
 			.unpinned = node->unpinned,
@@ -351,6 +353,7 @@ static void show(struct worker *w)
 			.is_faulty = node->faults.failing != 0,
 			.other_stores = node->other_stores,
 			.replaces = node->replaces,
+			.has_read_claim = node->claim.has_run,
 			.unpinned_bytes = node->unpinned_bytes,
 		};
 		node->shown_route = node->route;
@@ -429,6 +432,7 @@ static bool step_node(struct node *node, int64_t *due_us, struct err *err)
 	expect(scrub_step(node, due_us, &why), &ok, err, &why);
 	expect(sources_step(node, due_us, &why), &ok, err, &why);
 	expect(repair_step(node, due_us, &why), &ok, err, &why);
+	expect(claim_step(node, due_us, &why), &ok, err, &why);
 	verify_step(node);
 	if (node->verification.state == VERIFY_CHECKING && !node->inventory && ok)
 		*due_us = now;
@@ -473,6 +477,35 @@ bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err
 		expect(step_node(w->nodes[i], due_us, &why), &ok, err, &why);
 	show(w);
 	return ok;
+}
+
+static bool release_claims(struct worker *w)
+{
+	bool is_busy = false;
+
+	for (unsigned i = 0; i < w->n_nodes; i++)
+		is_busy |= claim_release(w->nodes[i]);
+	return is_busy;
+}
+
+void worker_stop(struct worker *w)
+{
+	const int64_t until_us = clock_mono_us(w->options.clock) + RELEASE_US;
+	struct kubo_done done;
+	struct err err;
+
+	for (struct call *call = LIST_FIRST(&w->calls); call; call = LIST_NEXT(call, running)) {
+		call->orphan = call->id != call->node->claim.op;
+		call->newcomer = NULL;
+		if (call->orphan)
+			kubo_cancel(w->options.kubo, call->id);
+	}
+	while (clock_mono_us(w->options.clock) < until_us && release_claims(w)) {
+		if (kubo_next(w->options.kubo, until_us, &done) && !finish(w, &done, &err)) {
+			log_err(LOG_WARN, &err, "cannot record the stop on the nodes");
+			return;
+		}
+	}
 }
 
 unsigned worker_node_count(struct worker *w)

@@ -70,6 +70,7 @@ struct worker_policy {
 	int64_t heartbeat_timeout_us;
 	int64_t report_us;    /* between two reports to the cluster role without news */
 	int64_t compare_us;   /* between two comparisons with the node's whole list */
+	int64_t claim_us;     /* between two tokens of the claim on a node */
 	int64_t resync_us;    /* between two reads of a node's open copies; 0: only after a loss */
 	size_t journal_max;   /* tasks of one node in memory; the rest waits in the store */
 	unsigned gc_permille; /* collect when so much of a repository is used; 0 = never */
@@ -109,6 +110,10 @@ DEFINE_CLEANUP(struct worker, worker_free)
 /* Waits for Kubo until `until_us` (mono), then does what is due.  *due_us: to be called
  * again at the latest.  An error is the first one of all nodes; the others had their step. */
 bool worker_step(struct worker *w, int64_t until_us, int64_t *due_us, struct err *err) MUST_CHECK;
+
+/* After the last step: breaks off all calls, and leaves a token on each node which tells the next worker that it need not
+ * watch the claim (claim.h).  It waits two seconds at most for the nodes. */
+void worker_stop(struct worker *w);
 
 /* Makes a waiting worker_step() return; `w` is void so that it fits callbacks. */
 void worker_knock(void *w);
@@ -188,8 +193,9 @@ struct worker_node { /* a copy, for status pages and metrics */
 	unsigned damaged;             /* copies that wait for their repair */
 	unsigned missing;             /* lost pins that are not fetched or marked as damaged yet */
 	bool disk_full;
-	bool cannot_write; /* for that or another reason; it reports no free space meanwhile */
-	bool is_faulty;    /* it fails the test of some command */
+	bool cannot_write;   /* for that or another reason; it reports no free space meanwhile */
+	bool is_faulty;      /* it fails the test of some command */
+	bool has_read_claim; /* or has failed to; known only in the worker's own process */
 	struct store_ids other_stores; /* whose pins the last inventory check has found */
 	uint32_t replaces; /* the peer that answered at this URL before; 0: none since the start */
 	uint64_t unpinned_bytes; /* at least so many, at the last comparison; 0: none or unknown */

@@ -47,6 +47,7 @@ static const struct worker_policy worker_policy = {
 	.heartbeat_timeout_us = US_PER_H,
 	.report_us = US_PER_S,
 	.compare_us = US_PER_H,
+	.claim_us = 200 * US_PER_MS,
 	.journal_max = QUEUE_MAX,
 };
 

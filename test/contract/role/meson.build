@@ -5,10 +5,10 @@ roles = declare_dependency(
   dependencies: [role, service, store_mem, failing_store, bus, fake_kubo, wire])
 
 much_in_one_thread = ['reconciler_burials', 'room', 'worker_compare', 'worker_strays']
-slow_under_asan = ['deny', 'reconciler', 'reconciler_counts', 'reconciler_peers', 'shared_copies', 'worker', 'worker_confirm',
+slow_under_asan = ['deny', 'reconciler', 'reconciler_counts', 'reconciler_peers', 'shared_copies', 'worker', 'worker_claim', 'worker_confirm',
   'worker_nodes', 'worker_removals', 'worker_scrub']
 foreach t : ['deferred', 'deny', 'embedded_path', 'lanes', 'placing', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_counts',
-  'reconciler_orders', 'reconciler_peers', 'room', 'roster', 'shared_copies', 'ttl', 'worker', 'worker_compare', 'worker_confirm',
+  'reconciler_orders', 'reconciler_peers', 'room', 'roster', 'shared_copies', 'ttl', 'worker', 'worker_claim', 'worker_compare', 'worker_confirm',
   'undo', 'worker_deliveries', 'worker_faults', 'worker_limits', 'worker_nodes', 'worker_probes', 'worker_protect', 'worker_reports',
   'worker_removals', 'worker_retries', 'worker_room', 'worker_scrub', 'worker_sizes', 'worker_space', 'worker_strays']
   test('role/' + t + '_contract', executable(t + '_contract', t + '_contract.c',

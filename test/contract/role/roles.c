@@ -129,6 +129,7 @@ static void set_policies(struct roles *r)
 		.heartbeat_timeout_us = 5 * US_PER_S,
 		.report_us = 5 * US_PER_S,
 		.compare_us = or_else(o->compare_us, US_PER_H),
+		.claim_us = or_else(o->claim_us, 5 * US_PER_S),
 		.journal_max = 100000,
 		.scrub_us = o->scrub_us,
 		.scrub_rate = o->scrub_rate,
@@ -253,12 +254,14 @@ struct roles *roles_new(const struct roles_options *options)
 	struct err err;
 
 	r->options = *options;
-	r->now = INT64_C(1800000000000000);
+	r->now = options->original ? options->original->now : INT64_C(1800000000000000);
 	r->clock = (struct clock){ wall_time, test_time };
 	scan_us = scan_interval(r);
-	rand_init_seeded(&r->rand, 1);
+	rand_init_seeded(&r->rand, options->original ? rand_u64(&options->original->rand.base) : 1);
 	r->mem = arena_new();
-	r->data = options->embedded ? store_mem_new() : store_mem_new_loose(&knobs);
+	r->data = options->snapshot;
+	if (!r->data)
+		r->data = options->embedded ? store_mem_new() : store_mem_new_loose(&knobs);
 	failing_store_init(&r->failing, store_mem_attach(r->data, &r->clock, 0, NULL));
 	if (!store_open(&r->failing.base,
 			&(struct store_options){ .instance = 1,
@@ -291,7 +294,8 @@ struct roles *roles_new(const struct roles_options *options)
 	make_reconciler(r);
 	make_ttl(r);
 	r->cluster = cluster_new(r->store, &r->clock, r->watch, 1);
-	r->fake = fake_kubo_new(options->nodes, &r->clock, &r->rand.base);
+	r->fake = options->original ? options->original->fake
+				    : fake_kubo_new(options->nodes, &r->clock, &r->rand.base);
 	make_worker(r);
 	return r;
 }
@@ -347,7 +351,8 @@ void roles_free(struct roles *r)
 		return;
 	worker_free(r->worker);
 	cluster_free(r->remote);
-	fake_kubo_free(r->fake);
+	if (!r->options.original)
+		fake_kubo_free(r->fake);
 	cluster_free(r->cluster);
 	ttl_free(r->ttl);
 	reconciler_free(r->reconciler);

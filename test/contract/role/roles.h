@@ -29,7 +29,7 @@ struct roles_options { /* zero means what `roles.c` says */
 	unsigned max_fetches;
 	unsigned lanes; /* of the planner and the reconciler */
 	bool dags;      /* CIDs are dag-pb instead of raw blocks */
-	int64_t scan_us, sweep_us, compare_us;
+	int64_t scan_us, sweep_us, compare_us, claim_us;
 	size_t batch_max, bus_queue;
 	unsigned guard_permille, guard_least;
 	bool take_adopted;
@@ -39,6 +39,10 @@ struct roles_options { /* zero means what `roles.c` says */
 	bool embedded;       /* the store is atomic; otherwise it behaves as a cluster */
 	bool remembers;      /* store_remember_changes() */
 	const char *machine; /* of the worker; NULL: the server's */
+	/* For a server on a copy of a store: it takes that snapshot over, and drives the nodes of `original`, whose clock
+	 * must keep up with its own. */
+	struct store_mem *snapshot;
+	struct roles *original;
 };
 
 struct roles {

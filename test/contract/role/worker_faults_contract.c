@@ -177,7 +177,9 @@ static void a_failed_deletion_backs_off(void **state UNUSED)
 
 static void a_repository_that_shrinks_is_checked(void **state UNUSED)
 {
-	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	/* The lost claim would start a check too. */
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 1, .claim_us = US_PER_H });
 	uint64_t listings;
 
 	fake_kubo_content(r->fake, roles_text(r, 0), 1 << 20, 4);
@@ -220,6 +222,7 @@ static void failures_outlast_a_restart_of_the_worker(void **state UNUSED)
 		roles_run(r, US_PER_S);
 		assert_int_equal(failing(r, cases[i].job), 1);
 
+		roles_run(r, CLAIM_CRASH_INTERVALS * r->worker_policy.claim_us);
 		fake_kubo_knobs(r->fake, 0)->broken = NULL;
 		assert_true(worker_order_verify(r->worker, PEER, &(struct verify_order){ 0 }));
 		roles_run(r, US_PER_S);

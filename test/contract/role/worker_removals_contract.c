@@ -379,7 +379,8 @@ static void end_many(struct roles *r)
 /* Facts and copies of each are read; peers and settings once for all. */
 static void what_is_to_go_is_looked_at_together(void **state UNUSED)
 {
-	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 1, .claim_us = US_PER_MIN });
 	uint64_t calls;
 
 	end_many(r);

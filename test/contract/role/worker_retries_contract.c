@@ -92,7 +92,8 @@ static void a_retry_runs_when_its_requests_cannot_be_read(void **state UNUSED)
 
 static unsigned lost_reads;
 
-static bool lose_reads(struct wire *wire UNUSED, const char *method, struct err *err)
+static bool lose_reads(struct wire *wire UNUSED, const char *method, bool is_reply UNUSED,
+		       struct err *err)
 {
 	if (strcmp(method, "GetAssignment") != 0)
 		return true;

@@ -76,7 +76,7 @@ DELETE = Counts(
         "write event_log": 3,  # audit, usage, and the record for `pin restore`
     }
 )
-DELETE_UNCACHED = Counts({"read settings": 1})  # the pre-unpin check
+DELETE_UNCACHED = Counts({"read settings": 2})  # the claim and the pre-unpin check, for a whole batch
 
 
 def cluster(test_class, name, nodes, kind=SimCluster, **options):
@@ -125,7 +125,7 @@ class CqlRequests(servers.Story):
         def delete():
             self.cluster.server.unpin(ids.pop())
 
-        self.assertEqual((DELETE + DELETE_UNCACHED).total(), 23)
+        self.assertEqual((DELETE + DELETE_UNCACHED).total(), 24)
         self.assertEqual(self.whole(delete, -1), dict(DELETE))
         self.assertEqual(self.uncached(delete, -1), dict(DELETE_UNCACHED))
 

@@ -4,6 +4,7 @@ system_tests += {
   'backup_as_root': {'run': [files('backup_test.py'), 'AsRoot'], 'suites': ['once', 'full']},
   'backup_manual': {'run': [files('backup_test.py'), 'Manual'], 'suites': ['more']},
   'backup_on_cassandra': {'run': [files('backup_test.py'), 'ManualOnCassandra'], 'suites': ['once', 'full']},
+  'claims': {'run': [files('claims_test.py')], 'suites': ['once']},
   'kill9': {'run': [files('kill9_test.py')], 'suites': ['more'], 'timeout': 600, 'priority': 20},
   'kill9_200': {'run': [files('kill9_test.py'), '200'], 'suites': ['soak'], 'timeout': 7200},
   'kill9_5': {'run': [files('kill9_test.py'), '5'], 'suites': ['once'], 'timeout': 600, 'priority': 20},

@@ -171,6 +171,7 @@ class Pinfold:
         "worker-heartbeat": "1s", "worker-heartbeat-timeout": "5s", "worker-report": "1s",
         "worker-compare": "3s", "worker-unpin-grace": "500ms", "worker-retry-min": "500ms",
         "worker-retry-max": "2s", "ttl-scan-interval": "2s", "http-drain-timeout": "5s",
+        "worker-claim-interval": "1s",
     }
 
     context = None  # for a server with TLS
