@@ -70,8 +70,9 @@ struct bus_msg {
 	struct slice owner;        /* whose turn it uses; optional except in ASSIGN */
 	struct slice_list origins; /* ASSIGN */
 	int64_t asked_at;          /* ASSIGN: when the newest request for it was made; us */
-	bool read_first; /* ASSIGN: a new pin is reported only after its blocks were read */
-	bool root_first; /* ASSIGN: a direct request shares this recursive copy */
+	bool read_first;  /* ASSIGN: a new pin is reported only after its blocks were read */
+	bool root_first;  /* ASSIGN: a direct request shares this recursive copy */
+	bool is_migrated; /* ASSIGN: a migration has taken Kubo pins of the CID over */
 	struct bus_confirm confirm; /* CONFIRM */
 	struct slice sender_id;     /* STATUS, CONFIRM between processes: a peer id */
 	struct slice trace;         /* a W3C traceparent, only between processes; may be empty */

@@ -92,6 +92,8 @@ static void write_assignment(struct json_writer *w, const struct bus_msg *msg)
 		json_key_bool(w, "read_first", true);
 	if (msg->root_first)
 		json_key_bool(w, "root_first", true);
+	if (msg->is_migrated)
+		json_key_bool(w, "migrated", true);
 	json_key(w, "origins");
 	json_begin_array(w);
 	for (size_t i = 0; i < msg->origins.n; i++)
@@ -274,6 +276,7 @@ static void read_assignment(struct reader *r, struct bus_msg *msg)
 	msg->asked_at = number(r, "asked_at", 0, TIME_MAX);
 	msg->read_first = json_is_true(json_object_get(r->object, "read_first"));
 	msg->root_first = json_is_true(json_object_get(r->object, "root_first"));
+	msg->is_migrated = json_is_true(json_object_get(r->object, "migrated"));
 	if (!json_is_array(origins))
 		refuse(r, "origins", "an array");
 	r->failed = r->failed || !json_strings(origins, "origins", PIN_ORIGINS_MAX, r->mem,

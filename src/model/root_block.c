@@ -59,3 +59,27 @@ bool root_block_is_anchor(struct slice cid)
 		return false;
 	return memcmp(cid.ptr + nonce_end, "\xd8\x2a", 2) == 0;
 }
+
+bool root_block_holder(struct slice store_id, const struct cid *target, struct cid *out)
+{
+	uint8_t start[3 + INLINE_MAX] = { 0x82, 0x78, (uint8_t)store_id.len };
+
+	if (store_id.len < 24 || store_id.len >= INLINE_MAX) /* the lengths of that form of text */
+		return false;
+	memcpy(start + 3, store_id.ptr, store_id.len);
+	return link_inline(SLICE_OF(start, 3 + store_id.len), target, out);
+}
+
+bool root_block_held(struct slice store_id, const struct cid *holder, struct cid *target)
+{
+	const size_t link_at = 4 + 3 + store_id.len + 2;
+	size_t target_at;
+	struct cid again;
+
+	if (holder->len <= link_at + 3)
+		return false;
+	target_at = link_at + (holder->bytes[link_at] == 0x58 ? 3 : 2);
+	return cid_decode(SLICE_OF(holder->bytes + target_at, holder->len - target_at), target,
+			  &(struct err){ 0 }) &&
+	       root_block_holder(store_id, target, &again) && cid_eq(&again, holder);
+}

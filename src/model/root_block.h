@@ -1,4 +1,4 @@
-/* root_block.h -- CIDs that stand for the root block of a DAG alone.  Pure. */
+/* root_block.h -- CIDs that stand for a DAG, or for its root block alone.  Pure. */
 #pragma once
 
 #include "model/cid.h"
@@ -15,3 +15,10 @@ bool root_block_anchor(const struct cid *root, uint64_t nonce, struct cid *out);
 
 /* Whether a binary CID has the form of such an anchor. */
 bool root_block_is_anchor(struct slice cid);
+
+/* An inline DAG of a store's id and a link to `target`.  Each store so has a pin of its own for content that somebody else
+ * has pinned.  False if that is too long. */
+bool root_block_holder(struct slice store_id, const struct cid *target, struct cid *out);
+
+/* The reverse.  False unless `holder` is one of that store. */
+bool root_block_held(struct slice store_id, const struct cid *holder, struct cid *target);

@@ -32,6 +32,28 @@ static void the_anchor_is_a_valid_inline_cid_that_ends_in_the_link(void **state 
 	}
 }
 
+static void a_holder_names_its_store_and_its_target(void **state UNUSED)
+{
+	const struct slice store = SLICE_LIT("0123456789abcdef0123456789");
+	struct rand_seeded rand;
+
+	rand_init_seeded(&rand, 42);
+	for (uint8_t digest = 0; digest < 127; digest++) {
+		struct cid root = { (uint8_t)(4 + digest), { 1, CODEC_DAG_CBOR, 0, digest } },
+			   holder, held;
+
+		rand_fill(&rand.base, root.bytes + 4, digest);
+		assert_false(root_block_held(store, &root, &held));
+		assert_int_equal(root_block_holder(store, &root, &holder), digest < 90);
+		if (digest >= 90)
+			continue;
+		assert_true(root_block_held(store, &holder, &held) && cid_eq(&held, &root));
+		assert_false(
+			root_block_held(SLICE_LIT("1123456789abcdef0123456789"), &holder, &held));
+		assert_false(root_block_is_anchor(cid_slice(&holder)));
+	}
+}
+
 static void a_cid_of_version_0_has_a_raw_twin(void **state UNUSED)
 {
 	char text[CID_TEXT_MAX];
@@ -49,6 +71,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_anchor_is_a_valid_inline_cid_that_ends_in_the_link),
+		cmocka_unit_test(a_holder_names_its_store_and_its_target),
 		cmocka_unit_test(a_cid_of_version_0_has_a_raw_twin),
 	};
 

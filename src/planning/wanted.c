@@ -2,6 +2,7 @@
 
 #include "model/lost_found.h"
 #include "model/origin_url.h"
+#include "service/adoption.h"
 
 /* How many replacements of replacements are followed, none of which was pinned.  Behind that
  * nothing is known, and the copies stay. */
@@ -184,6 +185,7 @@ struct bus_msg assignment(const struct copy *copy, struct slice cid, const struc
 		add_origins(&requests[i], &msg.origins);
 		msg.read_first |= slice_eq_str(requests[i].create->reason, CREATE_READ_FIRST);
 		msg.root_first |= requests[i].create->mode < copy->mode;
+		msg.is_migrated |= adoption_takes_pins(&requests[i], mem);
 		if (requests[i].create->created_at > msg.asked_at)
 			msg.asked_at = requests[i].create->created_at;
 		if (owner_rank(&requests[i], copy) > best) {

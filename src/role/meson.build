@@ -26,6 +26,8 @@ role = declare_dependency(
     'ttl/ttl.c',
     'worker/carry.c',
     'worker/claim.c',
+  'worker/holders.c',
+  'worker/store_ids.c',
     'worker/confirm.c',
     'worker/contest.c',
     'worker/deliveries.c',

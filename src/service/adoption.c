@@ -76,6 +76,11 @@ bool adoption_owns(const struct cid_view *view, struct slice peer_id, struct sli
 	return claims_of(view, peer_id, name, mem).named;
 }
 
+bool adoption_takes_pins(const struct request *request, struct arena *mem)
+{
+	return claim_of(request, mem).owned_names.n > 0;
+}
+
 bool adoption_is_pending(const struct cid_view *view, uint64_t finished, struct arena *mem)
 {
 	return claims_of(view, SLICE_LIT(""), SLICE_LIT(""), mem).owned_after > finished;
@@ -86,7 +91,7 @@ bool adoption_needs_request(const struct cid_view *view, const struct request *r
 {
 	for (size_t i = 0; i < view->n_copies; i++)
 		if (view->copies[i].adopted && copy_status(&view->copies[i]).was_complete)
-			return claim_of(request, mem).owned_names.n > 0;
+			return adoption_takes_pins(request, mem);
 	return false;
 }
 

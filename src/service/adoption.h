@@ -24,6 +24,9 @@ bool adoption_finish(struct store *store, struct err *err) MUST_CHECK;
 bool adoption_owns(const struct cid_view *view, struct slice peer_id, struct slice name,
 		   struct arena *mem);
 
+/* Whether the request owns a Kubo pin on any node. */
+bool adoption_takes_pins(const struct request *request, struct arena *mem);
+
 /* Whether the CID belongs to a migration that is not among the `finished` ones. */
 bool adoption_is_pending(const struct cid_view *view, uint64_t finished, struct arena *mem);
 

@@ -344,7 +344,7 @@ void fake_kubo_put_pin(struct fake_kubo *fake, unsigned node, const char *cid, e
 {
 	struct fake_node *n = settled_node(fake, node);
 
-	if (!fake_is_claim(cid))
+	if (!fake_is_auxiliary(cid))
 		fake_node_item(n, cid)->local = true;
 	fake_node_put_pin(n, cid, type, name);
 }
@@ -365,6 +365,11 @@ void fake_kubo_lose_repo(struct fake_kubo *fake, unsigned node)
 	for (size_t i = 0; i < n->items.n; i++)
 		((struct item *)n->items.at[i])->in_mfs = false;
 	fake_node_collect(n, &fake->contents);
+}
+
+void fake_kubo_collect(struct fake_kubo *fake, unsigned node)
+{
+	fake_node_collect(settled_node(fake, node), &fake->contents);
 }
 
 void fake_kubo_withdraw(struct fake_kubo *fake, unsigned node, const char *cid)
@@ -430,6 +435,11 @@ void fake_kubo_drop_corrupt(struct fake_kubo *fake, unsigned node)
 const struct kubo_pin *fake_kubo_anchor(struct fake_kubo *fake, unsigned node, const char *cid)
 {
 	return fake_node_anchor(settled_node(fake, node), cid);
+}
+
+const struct kubo_pin *fake_kubo_holder(struct fake_kubo *fake, unsigned node, const char *cid)
+{
+	return fake_node_holder(settled_node(fake, node), cid);
 }
 
 const struct kubo_pin *fake_kubo_pin(struct fake_kubo *fake, unsigned node, const char *cid)

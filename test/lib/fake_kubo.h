@@ -148,12 +148,16 @@ unsigned fake_kubo_n_pins(struct fake_kubo *fake, unsigned node);
 const struct kubo_pin *fake_kubo_pin_at(struct fake_kubo *fake, unsigned node, unsigned i);
 /* The same for claims, which the two functions above leave out; NULL after the last. */
 const struct kubo_pin *fake_kubo_claim_at(struct fake_kubo *fake, unsigned node, unsigned i);
+/* A pin of any store's holder of that content, or NULL. */
+const struct kubo_pin *fake_kubo_holder(struct fake_kubo *fake, unsigned node, const char *cid);
+/* Collects garbage, as the node's user would. */
+void fake_kubo_collect(struct fake_kubo *fake, unsigned node);
 /* All blocks of the DAG are there and intact, pinned or not; of large content, or those of its pin. */
 bool fake_kubo_has(struct fake_kubo *fake, unsigned node, const char *cid);
 
 struct fake_kubo_seen { /* what reached a node so far */
 	uint64_t calls[KUBO_N_KINDS];
-	uint64_t claim_calls;              /* about one claim; `calls` leaves them out */
+	uint64_t claim_calls;              /* about one claim or holder; `calls` leaves them out */
 	uint64_t mfs_writes_in_gc;         /* calls of files commands during a collection */
 	uint64_t readds;                   /* pin/add of what was pinned recursively already */
 	unsigned adds;                     /* pin/add running now */

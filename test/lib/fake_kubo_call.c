@@ -210,13 +210,26 @@ static void advance_add(struct call *call, int64_t now_us)
 	call->give_up_us = after(now_us, kubo_limits_of(&call->op).stall_us);
 }
 
-static void add_claim(struct call *call, int64_t now_us)
+static bool lacks_held_blocks(struct call *call)
+{
+	const struct item *item;
+	struct cid_string held;
+
+	if (!fake_held_by(call->op.cid, &held))
+		return false;
+	item = fake_node_item(node_of(call), held.text);
+	return !item->local || item->damage == FAKE_MISSING;
+}
+
+static void add_auxiliary(struct call *call, int64_t now_us)
 {
 	if (node_of(call)->knobs.hang) {
 		call->state = CALL_HUNG;
 		call->next_us = INT64_MAX;
 	} else if (node_of(call)->knobs.disk_full) {
 		answer(call, KUBO_DISK_FULL, 500, "no space left on device", now_us);
+	} else if (lacks_held_blocks(call)) {
+		answer(call, KUBO_NOT_LOCAL, 500, "block was not found locally (offline)", now_us);
 	} else {
 		fake_node_put_pin(node_of(call), call->op.cid, call->op.type, call->op.name);
 		answer_ok(call, now_us);
@@ -257,7 +270,7 @@ static void add_content(struct call *call, int64_t now_us)
 
 static void run_pin_add(struct call *call, int64_t now_us)
 {
-	(fake_is_claim(call->op.cid) ? add_claim : add_content)(call, now_us);
+	(fake_is_auxiliary(call->op.cid) ? add_auxiliary : add_content)(call, now_us);
 }
 
 static void run_pin_ls(struct call *call, int64_t now_us)
@@ -621,7 +634,7 @@ static void arrive(struct call *call, int64_t now_us)
 		call->next_us = now_us + US_PER_S;
 		return;
 	}
-	if (fake_is_claim(call->op.cid))
+	if (fake_is_auxiliary(call->op.cid))
 		node->seen.claim_calls++;
 	else
 		node->seen.calls[call->op.kind]++;

@@ -77,6 +77,38 @@ bool fake_is_claim(const char *text)
 	       slice_starts_with(SLICE_OF(cid.bytes + 4, cid.len - 4U), "pinfold claim ");
 }
 
+bool fake_held_by(const char *holder, struct cid_string *out)
+{
+	const size_t id_at = 7, id_len = 26;
+	struct cid cid, held;
+
+	if (!holder || !slice_starts_with(slice_str(holder), "bafyqa") ||
+	    !cid_parse(slice_str(holder), &cid, NULL, &(struct err){ 0 }) ||
+	    cid.len < id_at + id_len ||
+	    !root_block_held(SLICE_OF(cid.bytes + id_at, id_len), &cid, &held))
+		return false;
+	*out = cid_string(&held);
+	return true;
+}
+
+bool fake_is_auxiliary(const char *cid)
+{
+	return fake_is_claim(cid) || fake_held_by(cid, &(struct cid_string){ 0 });
+}
+
+struct kubo_pin *fake_node_holder(const struct fake_node *node, const char *cid)
+{
+	struct cid_string held;
+
+	for (size_t i = 0; i < node->claims.n; i++) {
+		struct kubo_pin *pin = node->claims.at[i];
+
+		if (fake_held_by(pin->cid, &held) && strcmp(held.text, cid) == 0)
+			return pin;
+	}
+	return NULL;
+}
+
 void fake_node_free(struct fake_node *node)
 {
 	for (size_t i = 0; i < node->pins.n; i++)
@@ -110,7 +142,7 @@ struct item *fake_node_item(struct fake_node *node, const char *cid)
 
 struct kubo_pin *fake_node_pin(const struct fake_node *node, const char *cid)
 {
-	return cid_set_find(fake_is_claim(cid) ? &node->claims : &node->pins, cid);
+	return cid_set_find(fake_is_auxiliary(cid) ? &node->claims : &node->pins, cid);
 }
 
 struct kubo_pin *fake_node_anchor(const struct fake_node *node, const char *cid)
@@ -158,12 +190,12 @@ void fake_node_put_pin(struct fake_node *node, const char *cid, enum kubo_type t
 	fake_node_drop_pin(node, cid);
 	pin = xcalloc(1, sizeof(*pin));
 	*pin = (struct kubo_pin){ xstrdup(cid), xstrdup(name ? name : ""), type };
-	cid_set_put(fake_is_claim(cid) ? &node->claims : &node->pins, pin);
+	cid_set_put(fake_is_auxiliary(cid) ? &node->claims : &node->pins, pin);
 }
 
 void fake_node_drop_pin(struct fake_node *node, const char *cid)
 {
-	pin_free(cid_set_take(fake_is_claim(cid) ? &node->claims : &node->pins, cid));
+	pin_free(cid_set_take(fake_is_auxiliary(cid) ? &node->claims : &node->pins, cid));
 }
 
 struct content content_of(const struct cid_set *contents, const char *cid)
@@ -188,7 +220,8 @@ uint64_t fake_node_collect(struct fake_node *node, const struct cid_set *content
 		item->arrived =
 			item->arrived > 0 && fake_node_pin(node, item->cid); /* a direct one */
 		if (!item->local || item->fetch_us == FAKE_KUBO_LOCAL ||
-		    fake_node_pin(node, item->cid) || fake_node_anchor(node, item->cid))
+		    fake_node_pin(node, item->cid) || fake_node_anchor(node, item->cid) ||
+		    fake_node_holder(node, item->cid))
 			continue;
 		item->damage = FAKE_WHOLE;
 		item->local = false;

@@ -4,6 +4,7 @@
 #include <stddef.h>
 
 #include "lib/fake_kubo.h"
+#include "model/cid.h"
 
 /* Things that begin with `const char *cid`, in its order. */
 struct cid_set {
@@ -33,7 +34,7 @@ struct item { /* of one CID on one node */
 
 struct fake_node {
 	struct cid_set pins;   /* struct kubo_pin */
-	struct cid_set claims; /* likewise; the pins that hold no content */
+	struct cid_set claims; /* likewise; claims and holders */
 	struct cid_set items;  /* struct item */
 	int64_t default_fetch_us;
 	int64_t down_until_us;
@@ -43,11 +44,15 @@ struct fake_node {
 
 /* Whether it is the CID of a claim (model/claim_token.h). */
 bool fake_is_claim(const char *cid);
+/* Whether it is that of a holder (model/root_block.h), and of which content. */
+bool fake_held_by(const char *holder, struct cid_string *out);
+bool fake_is_auxiliary(const char *cid); /* either */
 
 void fake_node_free(struct fake_node *node);
 struct item *fake_node_item(struct fake_node *node, const char *cid); /* made if new */
 struct kubo_pin *fake_node_pin(const struct fake_node *node, const char *cid);
 struct kubo_pin *fake_node_anchor(const struct fake_node *node, const char *cid);
+struct kubo_pin *fake_node_holder(const struct fake_node *node, const char *cid);
 /* The same as fake_node_item(), but a raw CID also stands for another with its multihash. */
 struct item *fake_node_block(struct fake_node *node, const char *cid);
 void fake_node_put_pin(struct fake_node *node, const char *cid, enum kubo_type type,

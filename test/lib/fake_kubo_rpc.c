@@ -132,7 +132,7 @@ static void drop_pin(struct fake_rpc *rpc, const char *cid)
 	xfree(pin->name);
 	pin->name = NULL;
 	rpc->n_pins--;
-	rpc->n_claims -= fake_is_claim(cid);
+	rpc->n_claims -= fake_is_auxiliary(cid);
 }
 
 static void put_pin(struct fake_rpc *rpc, const char *cid, const char *name, bool recursive)
@@ -151,7 +151,7 @@ static void put_pin(struct fake_rpc *rpc, const char *cid, const char *name, boo
 	pin->recursive = recursive;
 	pin->gone = false;
 	rpc->n_pins++;
-	rpc->n_claims += fake_is_claim(cid);
+	rpc->n_claims += fake_is_auxiliary(cid);
 }
 
 /* --- answers --------------------------------------------------------------------------- */
@@ -248,7 +248,8 @@ static void pin_add(struct fake_rpc *rpc, struct fake_answer *answer, struct buf
 		answer_failure(out, json);
 		return;
 	}
-	if (!pin && query_is(answer->target, "offline", "true") && !fake_is_claim(answer->cid)) {
+	if (!pin && query_is(answer->target, "offline", "true") &&
+	    !fake_is_auxiliary(answer->cid)) {
 		answer_failure(out, "pin: block was not found locally (offline)");
 		return;
 	}
@@ -653,7 +654,8 @@ static bool faulty(struct fake_rpc *rpc, const char *target)
 	query(target, "arg", cid, sizeof(cid));
 	if (rpc->fault == FAULT_NONE || (*cid && strcmp(cid, rpc->but) == 0))
 		return false;
-	if (len > 0 && fake_is_claim(cid)) /* the fault of one command stands for one of content */
+	if (len > 0 &&
+	    fake_is_auxiliary(cid)) /* the fault of one command stands for one of content */
 		return false;
 	return len == 0 || (strncmp(target, rpc->on, len) == 0 && strchr("?", target[len]));
 }

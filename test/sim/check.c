@@ -108,7 +108,7 @@ void sim_removal(struct sim *sim, unsigned node, const char *cid)
 	if (c < 0 || !(pin = fake_kubo_pin(sim->kubos, node, cid)))
 		return;
 	sim_trace(sim, "node %u: cid %d is removed", node, c);
-	if (!pin_name_is_ours("pinfold/sim", pin->name) && !sim->shape.take_adopted &&
+	if (!pin_name_is_ours(SIM_PIN_NAME, pin->name) && !sim->shape.take_adopted &&
 	    has_one_worker(sim, node))
 		sim_violated(sim, "node %u: the user's own pin of cid %d is removed", node, c);
 	sim->own[c][node] = false;
@@ -487,7 +487,7 @@ static void check_charged(struct sim *sim, const struct truth *t, unsigned c,
 	for (unsigned n = 0; n < SIM_NODES; n++) {
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 
-		if (!pin || sim->dead[n] || !pin_name_is_ours("pinfold/sim", pin->name))
+		if (!pin || sim->dead[n] || !pin_name_is_ours(SIM_PIN_NAME, pin->name))
 			continue;
 		if (is_only_root(sim, t, c, pin))
 			continue;
@@ -593,7 +593,7 @@ static void check_each_copy_charged(struct sim *sim, const struct truth *t, unsi
 
 		if (sim->dead[n])
 			return;
-		if (pin && pin_name_is_ours("pinfold/sim", pin->name) &&
+		if (pin && pin_name_is_ours(SIM_PIN_NAME, pin->name) &&
 		    !is_only_root(sim, t, c, pin))
 			kept += fake_kubo_has(sim->kubos, n, sim->texts[c]);
 	}
@@ -601,6 +601,21 @@ static void check_each_copy_charged(struct sim *sim, const struct truth *t, unsi
 	if (kept > usage_level_of(&row).copies && !is_held_back(t, peers))
 		sim_violated(sim, "cid %u: %u copies are kept, and %u are charged", c, kept,
 			     usage_level_of(&row).copies);
+}
+
+static void check_holder(struct sim *sim, const struct truth *t, unsigned c, unsigned n,
+			 const struct copy *desired, const struct peers_seen *peers)
+{
+	const bool has_holder = fake_kubo_holder(sim->kubos, n, sim->texts[c]) != NULL;
+	const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
+	const bool is_users = pin && !pin_name_is_ours(SIM_PIN_NAME, pin->name);
+
+	if (desired && is_users && desired->mode == PIN_RECURSIVE && copy_settled(desired) &&
+	    !has_holder && !sim->shape.take_adopted)
+		sim_violated(sim, "node %u: only the user's pin keeps cid %u", n, c);
+	if (!desired && has_holder && !is_held(t, sim->unfetchable[c], peers->peer_no[n], peers) &&
+	    !is_kept_for_minimum(sim, t, n, peers))
+		sim_violated(sim, "node %u: the holder of cid %u is left", n, c);
 }
 
 /* What the Kubos hold, asked of them and not of the store. */
@@ -632,13 +647,14 @@ static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 		if (copy && pin && copy->mode == PIN_DIRECT && pin->type == KUBO_RECURSIVE &&
 		    !sim->shape.restores && !wants_dag(t) &&
 		    cid_codec(&sim->cids[c]) != CODEC_RAW &&
-		    pin_name_is_ours("pinfold/sim", pin->name))
+		    pin_name_is_ours(SIM_PIN_NAME, pin->name))
 			sim_violated(sim,
 				     "node %u: the whole DAG of cid %u is kept for a direct pin", n,
 				     c);
+		check_holder(sim, t, c, n, copy, peers);
 		if (fake_kubo_anchor(sim->kubos, n, sim->texts[c]) && !sim->unfetchable[c])
 			sim_violated(sim, "node %u: the anchor of cid %u is left", n, c);
-		if (!copy && pin && pin_name_is_ours("pinfold/sim", pin->name) &&
+		if (!copy && pin && pin_name_is_ours(SIM_PIN_NAME, pin->name) &&
 		    !is_held(t, sim->unfetchable[c], peers->peer_no[n], peers) &&
 		    !is_kept_for_minimum(sim, t, n, peers))
 			sim_violated(sim, "node %u: cid %u is pinned and not desired", n, c);

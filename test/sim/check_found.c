@@ -52,7 +52,7 @@ bool sim_note_orphans(struct sim *sim, struct store *store, struct err *err)
 		for (unsigned n = 0; n < SIM_NODES && !is_requested(sim, &view, mem); n++) {
 			const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 
-			if (pin && pin_name_is_ours("pinfold/sim", pin->name))
+			if (pin && pin_name_is_ours(SIM_PIN_NAME, pin->name))
 				sim->restore.orphan[c][n] =
 					!has_open_order(&view, peers, n_peers, n);
 		}

@@ -290,7 +290,7 @@ static struct worker *make_worker(struct process *p, struct worker_site *site)
 		.bus = p->bus,
 		.clock = &p->clock,
 		.rand = &p->rand.base,
-		.store_id = "sim",
+		.store_id = SIM_STORE_ID,
 		.policy = &site->policy,
 		.nodes = site->nodes,
 		.n_nodes = p->n_nodes,

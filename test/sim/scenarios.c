@@ -83,7 +83,7 @@ static bool holds(const struct story *s, unsigned node, unsigned cid)
 {
 	const struct kubo_pin *pin = fake_kubo_pin(s->sim->kubos, node, s->sim->texts[cid]);
 
-	return pin && pin_name_is_ours("pinfold/sim", pin->name);
+	return pin && pin_name_is_ours(SIM_PIN_NAME, pin->name);
 }
 
 static int copies(const struct story *s, unsigned cid)
@@ -373,7 +373,7 @@ static bool is_the_users(const struct story *s, unsigned cid, enum kubo_type typ
 {
 	const struct kubo_pin *pin = fake_kubo_pin(s->sim->kubos, 0, s->sim->texts[cid]);
 
-	return pin && pin->type == type && !pin_name_is_ours("pinfold/sim", pin->name);
+	return pin && pin->type == type && !pin_name_is_ours(SIM_PIN_NAME, pin->name);
 }
 
 static void foreign_pins(struct role_fiber *rf)

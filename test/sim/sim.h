@@ -47,6 +47,8 @@
 #include "store/mem/store_mem.h"
 #include "store/roster.h"
 
+#define SIM_STORE_ID  "00000000000000000000000051"
+#define SIM_PIN_NAME  "pinfold/" SIM_STORE_ID
 #define SIM_NODES     4
 #define SIM_CIDS      12
 #define SIM_OWNERS    3

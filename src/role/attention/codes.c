@@ -214,8 +214,8 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 	[ATTENTION_NODES_SHARED] = {
 		.name = "nodes_shared",
 		.severity = SEVERITY_WARNING,
-		.one = "node has pins of another Pinfold store. If two installations use a node, each can unpin content that the other needs.",
-		.many = "nodes have pins of another Pinfold store. If two installations use a node, each can unpin content that the other needs.",
+		.one = "node is also used by another Pinfold store, so its garbage is not collected automatically.",
+		.many = "nodes are also used by another Pinfold store, so their garbage is not collected automatically.",
 		.command = "pinfold drift --foreign --node NODE",
 	},
 	[ATTENTION_NODES_COLLECTABLE] = {

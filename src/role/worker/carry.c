@@ -2,6 +2,7 @@
 #include "base/log.h"
 #include "planning/wanted.h"
 #include "role/worker/node.h"
+#include "role/worker/pin_name.h"
 
 static bool publish_report(struct node *node, struct slice cid, struct slice owner,
 			   const struct copy *observed, struct err *err)
@@ -30,6 +31,8 @@ struct task_view node_view(const struct node *node)
 
 	return (struct task_view){ .policy = &w->policy,
 				   .pin_name = w->pin_name,
+				   .store_id = w->store_id,
+				   .holder_stores = &node->holders.stores,
 				   .agent = node->agent,
 				   .rand = w->options.rand,
 				   .mem = w->mem,
@@ -119,6 +122,10 @@ static void take_notes(struct node *node, struct task *t, const struct task_acti
 		limits_count_overrun(node, t);
 	if (a->notes & NOTE_FREED)
 		space_add_removed(node, t);
+	if (a->notes & NOTE_NOT_HELD)
+		log_warn("cannot pin a holder of %s on node %u; the next inventory check tries "
+			 "again: %s",
+			 cid_string(&t->cid).text, node->peer_no, done->text);
 }
 
 static bool changes_own_pin(const struct kubo_op *op)
@@ -175,6 +182,13 @@ static void end(struct node *node, struct task *t, unsigned notes)
 	node_forget(node, t);
 }
 
+/* A migration that takes the pins of a store over takes its holders too. */
+static struct slice owner_name(const char *name)
+{
+	return SLICE_OF(name,
+			strlen(name) - (pin_name_is_holder(name) ? strlen(PIN_NAME_HOLDER) : 0));
+}
+
 /* Sets the answer in `event`. */
 static bool ask(struct node *node, const struct task *t, struct task_event *event,
 		struct bus_msg *requests, struct err *err)
@@ -187,7 +201,7 @@ static bool ask(struct node *node, const struct task *t, struct task_event *even
 	if (t->step == TASK_IDENTIFYING) {
 		event->kind = EVENT_IDENTIFIED;
 		return cluster_owns_pin(node->worker->options.cluster, cid_slice(&t->cid),
-					slice_str(node->peer_id), slice_str(event->done->pin.name),
+					slice_str(node->peer_id), owner_name(event->done->pin.name),
 					&event->yes, err);
 	}
 	if (t->step == TASK_REFRESHING) {
@@ -293,6 +307,8 @@ bool node_done(struct node *node, struct task *t, const struct kubo_done *done, 
 	t->op = 0;
 	if (t->step == TASK_FETCHING)
 		limits_advance(node, t, done->progress);
+	if (t->step == TASK_HOLDING)
+		holders_note(&node->holders, slice_str(node->worker->store_id));
 	if (t->step == TASK_JUDGING_WALK && !node_trouble(done->outcome) &&
 	    !hash_trust_done(node, done, err))
 		return task_defer(node, t, err);

@@ -11,6 +11,7 @@
 #include "base/alloc.h"
 #include "base/buf.h"
 #include "base/log.h"
+#include "model/root_block.h"
 #include "planning/wanted.h"
 #include "reconcile/sweep_cost.h"
 #include "role/worker/hash_set.h"
@@ -60,6 +61,7 @@ struct inventory {
 	bool for_shrink; /* it began early, because the repository has shrunk */
 	bool for_gc;     /* it began when a collection waited for it */
 	uint64_t foreign, surplus;
+	size_t n_holders; /* of ours; they are among the `n` */
 	struct store_ids seen_stores,
 		other_stores; /* the second lacks those that were migrated into this store */
 	uint64_t held_bytes;  /* of the rows; blocks that copies share count for each */
@@ -218,6 +220,7 @@ bool inventory_start(struct node *node, struct err *err)
 	node->inventory->for_gc = node->gc.phase == GC_COMPARING;
 	node->inventory->salt = rand_u64(node->worker->options.rand);
 	node->inventory->mem = arena_new();
+	holders_begin_check(&node->holders);
 	return true;
 }
 
@@ -380,17 +383,6 @@ static void note_direct_pin(struct node *node, const struct cid *cid, bool ours)
 		buf_add(&node->inventory->direct, &h, sizeof(h));
 }
 
-/* False if the list has it already, or is full. */
-static bool add_store(struct store_ids *list, struct slice id)
-{
-	const size_t len = strlen(list->text);
-
-	if (len + id.len + 1 >= sizeof(list->text) || memmem(list->text, len, id.ptr, id.len))
-		return false;
-	memcpy(mempcpy(list->text + len, id.ptr, id.len), " ", 2);
-	return true;
-}
-
 /* The first pin of a store shows whether a migration has taken its pins over. */
 static void note_other_store(struct node *node, const struct cid *cid, const char *name)
 {
@@ -400,12 +392,39 @@ static void note_other_store(struct node *node, const struct cid *cid, const cha
 
 	if (id.len == 0 || slice_eq_str(id, node->worker->store_id))
 		return;
-	if (!add_store(&node->inventory->seen_stores, id))
+	if (!store_ids_add(&node->inventory->seen_stores, id))
 		return;
 	if (!cluster_owns_pin(node->worker->options.cluster, cid_slice(cid),
 			      slice_str(node->peer_id), slice_str(name), &owned, &err) ||
 	    !owned)
-		add_store(&node->inventory->other_stores, id);
+		store_ids_add(&node->inventory->other_stores, id);
+}
+
+/* A holder of ours that no row accounts for is as much a suspect as a pin of its content. */
+static bool take_holder(struct node *node, const struct cid *cid, const char *name, struct err *err)
+{
+	const struct slice store_id = pin_name_store(name);
+	struct inventory *inv = node->inventory;
+	struct cid held;
+
+	if (store_id.len == 0 || !root_block_held(store_id, cid, &held))
+		return true;
+	holders_note(&node->holders, store_id);
+	if (!slice_eq_str(store_id, node->worker->store_id))
+		return true;
+	if (inv->phase > COMPARING)
+		return !is_suspect(inv, cid_slice(cid)) || check_suspect(node, &held, err);
+	note_pin(inv, cid, true);
+	inv->n_holders++;
+	return true;
+}
+
+static bool skips_unreadable(struct err *err)
+{
+	if (!row_at_fault(err))
+		return false;
+	log_err(LOG_ERROR, err, "skipping a pin whose rows are unreadable");
+	return true;
 }
 
 static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *err)
@@ -422,6 +441,8 @@ static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *
 	}
 	if (cid_eq(&cid, &node->faults.pin)) /* its test removes it */
 		return true;
+	if (pin_name_is_holder(pin->name))
+		return take_holder(node, &cid, pin->name, err) || skips_unreadable(err);
 	if (pin_name_is_auxiliary(pin->name)) {
 		if (first)
 			note_other_store(node, &cid, pin->name);
@@ -434,12 +455,9 @@ static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *
 		note_other_store(node, &cid, pin->name);
 	if (inv->phase == LISTING_DIRECT)
 		note_direct_pin(node, &cid, ours);
-	if (first || !ours || !is_suspect(inv, cid_slice(&cid)) || check_suspect(node, &cid, err))
+	if (first || !ours || !is_suspect(inv, cid_slice(&cid)))
 		return true;
-	if (!row_at_fault(err))
-		return false;
-	log_err(LOG_ERROR, err, "skipping a pin whose rows are unreadable");
-	return true;
+	return check_suspect(node, &cid, err) || skips_unreadable(err);
 }
 
 /* Given up and soon begun anew: a list that was read in part would miss pins. */
@@ -470,7 +488,8 @@ static void conclude(struct node *node)
 		node->checked = node->epoch > 0;
 	}
 	jobs_clear(node->worker->jobs, node_job(node, JOB_INVENTORY));
-	verify_compared(node, true, inv->n);
+	holders_end_check(&node->holders);
+	verify_compared(node, true, inv->n - inv->n_holders);
 	if (inv->for_gc && node->gc.phase == GC_COMPARING)
 		node->gc.compared_at = node_mono_us(node);
 	end(node,
@@ -495,6 +514,7 @@ static bool next_phase(struct node *node, struct err *err)
 			qsort(inv->direct.ptr, inv->direct.len / sizeof(uint32_t), sizeof(uint32_t),
 			      hash_cmp);
 		inv->held = xcalloc(1, inv->n / 8 + 1);
+		holders_begin_rows(&node->holders, inv->n);
 		return true;
 	case COMPARING:
 		count_suspects(inv);
@@ -613,6 +633,40 @@ static bool catch_up(struct node *node, const struct peer_pin *row, struct err *
 	return true;
 }
 
+/* Whether the node has listed our holder of the row's content. */
+static bool find_holder(const struct node *node, const struct peer_pin *row, struct cid *holder)
+{
+	struct cid cid;
+
+	return node->inventory->n_holders > 0 && cid_decode(row->cid, &cid, &(struct err){ 0 }) &&
+	       root_block_holder(slice_str(node->worker->store_id), &cid, holder) &&
+	       is_listed(node->inventory, cid_slice(holder));
+}
+
+static void account_for(struct node *node, const struct peer_pin *row)
+{
+	struct cid holder;
+
+	mark_held(node->inventory, row->cid);
+	if (find_holder(node, row, &holder))
+		mark_held(node->inventory, cid_slice(&holder));
+}
+
+/* Only a pin of somebody else keeps the content. */
+static bool lacks_holder(const struct node *node, const struct peer_pin *row)
+{
+	const struct inventory *inv = node->inventory;
+	const uint32_t h = hash(inv, row->cid);
+
+	if (!has_hash(inv, first_of(inv, h), h) ||
+	    hash_set_has(&inv->pinned_since, h | UNDER_OUR_NAME))
+		return false;
+	for (size_t i = first_of(inv, h); has_hash(inv, i, h); i++)
+		if (inv->seen[i] & UNDER_OUR_NAME)
+			return false;
+	return !find_holder(node, row, &(struct cid){ 0 });
+}
+
 /* No order makes the worker look at a copy that is kept without an order, so only this check can end its charge. */
 static bool report_stray_gone(struct node *node, const struct peer_pin *row, struct err *err)
 {
@@ -624,6 +678,8 @@ static bool report_stray_gone(struct node *node, const struct peer_pin *row, str
 		return true;
 	if (is_listed(node->inventory, row->cid) || journal_find(&node->journal, row->cid))
 		return true;
+	if (find_holder(node, row, &(struct cid){ 0 }))
+		return true;
 	if (!node_assignment(node, row->cid, node->inventory->mem, &msg, &found, err))
 		return false;
 	if (!found || !copy_is_kept_unordered(&msg.copy))
@@ -633,7 +689,7 @@ static bool report_stray_gone(struct node *node, const struct peer_pin *row, str
 	return node_report_copy(node, row->cid, &gone, err);
 }
 
-/* Repairs a copy that the node has lost, or queues one whose size is not measured yet. */
+/* Repairs a copy that the node has lost, or queues one that lacks its size or its holder. */
 static bool follow_up(struct node *node, const struct peer_pin *row, bool missing, struct err *err)
 {
 	const int64_t listed_at = node->inventory->began_at;
@@ -646,8 +702,12 @@ static bool follow_up(struct node *node, const struct peer_pin *row, bool missin
 		return repair_copy(node, row->cid, PIN_DIRECT, listed_at, err);
 	if (missing && !repair_copy(node, row->cid, PIN_RECURSIVE, listed_at, err))
 		return false;
-	return row->state != COPY_PINNED || row->size > 0 ||
-	       measure_add_stored(node, row->cid, node->inventory->mem, err);
+	if (row->state != COPY_PINNED)
+		return true;
+	if (row->size == 0)
+		return measure_add_stored(node, row->cid, node->inventory->mem, err);
+	return missing || node->inventory->foreign == 0 || !lacks_holder(node, row) ||
+	       holders_add_missing(node, row, node->inventory->mem, err);
 }
 
 static void go_on_at(struct inventory *inv, unsigned pb)
@@ -695,13 +755,10 @@ static bool compare_page(struct node *node, size_t *looked, bool *full, struct e
 			*full = true;
 			break;
 		}
-		if (!follow_up(node, &rows[i], missing, err)) {
-			if (!row_at_fault(err))
-				return false;
-			log_err(LOG_ERROR, err, "skipping a pin whose rows are unreadable");
-		}
+		if (!follow_up(node, &rows[i], missing, err) && !skips_unreadable(err))
+			return false;
 		if (rows[i].desired || is_being_removed(node, &rows[i]))
-			mark_held(inv, rows[i].cid);
+			account_for(node, &rows[i]);
 		if (is_listed(inv, rows[i].cid)) {
 			inv->held_bytes += rows[i].size;
 			inv->has_unmeasured |= rows[i].size == 0;

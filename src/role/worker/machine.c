@@ -93,6 +93,12 @@ static void hide_pin(struct task *t, const char *name)
 
 /* ---- actions ---- */
 
+/* Such a call shows only that the node answers. */
+static bool only_looks(const struct task *t)
+{
+	return t->step == TASK_PROBING || t->step == TASK_SEEKING_HOLDER;
+}
+
 static void enter(struct task *t, struct move *m, enum task_step step, enum task_verb verb)
 {
 	assert(m->action.verb == TASK_STAY && task_may_move(t, step));
@@ -109,7 +115,8 @@ static bool takes_slot(const struct task *t)
 		return task_reads_first(t);
 	if (t->step == TASK_READING_ROOT || t->step == TASK_SIZING_ROOT || t->step == TASK_COUNTING)
 		return true;
-	return t->step == TASK_PROBING || t->step == TASK_FETCHING;
+	return t->step == TASK_PROBING || t->step == TASK_FETCHING ||
+	       t->step == TASK_SEEKING_HOLDER || t->step == TASK_HOLDING;
 }
 
 static void call(struct task *t, struct move *m, enum task_step step, struct kubo_op op)
@@ -211,6 +218,7 @@ static void probe(struct task *t, struct move *m, enum kubo_type type)
  * pin serves a direct wish as well, and is what nearly all are: it is looked for first. */
 static void begin(struct task *t, struct move *m)
 {
+	t->attempt.has_holder = false;
 	probe(t, m, KUBO_RECURSIVE);
 }
 
@@ -266,7 +274,7 @@ static void fail(struct task *t, struct move *m, enum copy_failure failure, cons
 	if (failure != FAILURE_NO_SPACE && failure != FAILURE_QUOTA)
 		t->partial.facts.limit = FETCH_LIMIT_NONE;
 	/* A tenant can pin and remove a CID that Kubo refuses to look up.  Such a copy takes no space. */
-	if (!c->desired && (t->step != TASK_PROBING || copy_was_held(c)))
+	if (!c->desired && (!only_looks(t) || copy_was_held(c)))
 		m->action.notes |= NOTE_UNPIN_FAILED;
 	m->action.reason = text;
 	set_error(t, text);
@@ -546,6 +554,7 @@ static void after_repair(struct task *t, struct move *m)
 static void on_damaged(struct task *t, struct move *m)
 {
 	mark_damaged(t, m, m->event->text);
+	t->order.doubts_holder = false;
 	t->copy.failure = FAILURE_OTHER;
 	t->copy.failing_since = m->view->wall_us;
 	t->copy.next_at = 0;
@@ -845,6 +854,173 @@ static void after_readmission(struct task *t, struct move *m)
 		     (const char *)arena_copy(m->view->mem, t->copy.error).ptr);
 }
 
+/* ---- holders: see holders.h ----
+ *
+ * Each step follows a probe, and is followed by another:
+ *
+ *	an adopted pin:            seek our holder -> pin it
+ *	a removal or a direct pin: seek the holder of each store -> is it ours? -> pre-unpin check -> unpin it
+ */
+
+static bool wants_dag(const struct task *t)
+{
+	return t->copy.desired && t->copy.mode != PIN_DIRECT;
+}
+
+static void call_holder(struct task *t, struct move *m, enum task_step step, struct slice store_id,
+			struct kubo_op op)
+{
+	struct cid holder;
+	const bool exists = root_block_holder(store_id, &t->cid, &holder);
+
+	assert(exists);
+	op.cid = arena_printf(m->view->mem, "%s", cid_string(&holder).text);
+	op.type = KUBO_RECURSIVE;
+	call(t, m, step, op);
+}
+
+/* A long inline CID leaves no room for one. */
+static bool can_have_holder(const struct task *t, const struct move *m)
+{
+	return root_block_holder(slice_str(m->view->store_id), &t->cid, &(struct cid){ 0 });
+}
+
+/* Whether a migration owns this very pin is asked later, so that it does not slow the migration. */
+static bool lacks_holder(const struct task *t, const struct move *m)
+{
+	if (!t->copy.adopted || !wants_dag(t) || t->attempt.is_held ||
+	    m->view->policy->take_adopted)
+		return false;
+	return (!t->order.is_migrated || t->order.doubts_holder) && can_have_holder(t, m);
+}
+
+static void seek_own_holder(struct task *t, struct move *m)
+{
+	call_holder(t, m, TASK_SEEKING_HOLDER, slice_str(m->view->store_id),
+		    (struct kubo_op){ .kind = KUBO_PIN_LS });
+}
+
+/* Empty when all were sought. */
+static struct slice store_to_seek(const struct task *t, const struct move *m)
+{
+	if (wants_dag(t) || !can_have_holder(t, m))
+		return SLICE_LIT("");
+	if (t->copy.desired && (t->order.keeps_dag || is_raw(t)))
+		return SLICE_LIT("");
+	return store_ids_at(m->view->holder_stores, t->attempt.n_sought);
+}
+
+static void seek_surplus_holder(struct task *t, struct move *m)
+{
+	call_holder(t, m, TASK_SEEKING_HOLDER, store_to_seek(t, m),
+		    (struct kubo_op){ .kind = KUBO_PIN_LS });
+}
+
+static void pass_holder(struct task *t, struct move *m)
+{
+	t->attempt.n_sought++;
+	begin(t, m);
+}
+
+static void after_seeking_own(struct task *t, struct move *m)
+{
+	t->attempt.is_held = has_outcome(m, KUBO_OK);
+	if (t->attempt.is_held)
+		begin(t, m);
+	else
+		call_holder(t, m, TASK_HOLDING, slice_str(m->view->store_id),
+			    (struct kubo_op){ .kind = KUBO_PIN_ADD,
+					      .name = arena_printf(m->view->mem,
+								   "%s" PIN_NAME_HOLDER,
+								   m->view->pin_name),
+					      .local_only = true,
+					      .stall_us = m->view->policy->stall_us });
+}
+
+static void after_seeking_surplus(struct task *t, struct move *m)
+{
+	if (!has_outcome(m, KUBO_OK) || !pin_name_is_holder(m->done->pin.name)) {
+		pass_holder(t, m);
+		return;
+	}
+	t->attempt.has_holder = true;
+	t->pin.probed = KUBO_RECURSIVE;
+	if (pin_name_is(m->view->pin_name, PIN_NAME_HOLDER, m->done->pin.name))
+		enter(t, m, TASK_CHECKING, TASK_ASK);
+	else
+		enter(t, m, TASK_IDENTIFYING, TASK_ASK);
+}
+
+static void after_seeking(struct task *t, struct move *m)
+{
+	if (!has_outcome(m, KUBO_OK) && !has_outcome(m, KUBO_NOT_PINNED))
+		fail_call(t, m);
+	else if (wants_dag(t))
+		after_seeking_own(t, m);
+	else
+		after_seeking_surplus(t, m);
+}
+
+/* The walk of the holder's pin/add is the first to show whether an adopted pin has its blocks. */
+static void after_holding(struct task *t, struct move *m)
+{
+	const bool is_broken = has_outcome(m, KUBO_NOT_LOCAL) || has_outcome(m, KUBO_CORRUPT);
+
+	if (has_outcome(m, KUBO_OK)) {
+		t->attempt.is_held = true;
+		begin(t, m);
+	} else if (is_broken) {
+		t->order.doubts_holder = false;
+		mark_damaged(t, m, "a block is missing or corrupt");
+		fail(t, m, FAILURE_OTHER, m->done->text);
+	} else if (t->order.doubts_holder) {
+		m->action.notes |= NOTE_NOT_HELD;
+		enter(t, m, TASK_ENDED, TASK_END);
+	} else {
+		fail_call(t, m);
+	}
+}
+
+/* An inventory check may have changed the list of stores since the seek. */
+static void release_holder(struct task *t, struct move *m)
+{
+	const struct slice store_id = store_to_seek(t, m);
+
+	if (store_id.len > 0)
+		call_holder(t, m, TASK_RELEASING, store_id,
+			    (struct kubo_op){ .kind = KUBO_PIN_RM });
+	else
+		begin(t, m);
+}
+
+static void after_releasing(struct task *t, struct move *m)
+{
+	if (has_outcome(m, KUBO_OK) || has_outcome(m, KUBO_NOT_PINNED))
+		pass_holder(t, m);
+	else
+		fail_call(t, m);
+}
+
+/* The copy is settled, so there is nothing to report. */
+static void after_probe_to_hold(struct task *t, struct move *m)
+{
+	t->copy.adopted = !found_our_pin(m);
+	if (!lacks_holder(t, m))
+		enter(t, m, TASK_ENDED, TASK_END);
+	else if (t->order.is_migrated)
+		enter(t, m, TASK_IDENTIFYING, TASK_ASK);
+	else
+		seek_own_holder(t, m);
+}
+
+static void after_identifying_to_hold(struct task *t, struct move *m)
+{
+	if (m->event->yes)
+		enter(t, m, TASK_ENDED, TASK_END);
+	else
+		seek_own_holder(t, m);
+}
+
 /* ---- removals ---- */
 
 /* Only a pin that Kubo has just listed is checked, so a refusal can report it as pinned. */
@@ -873,6 +1049,10 @@ static void after_probe_to_remove(struct task *t, struct move *m)
 {
 	const bool is_absent = has_outcome(m, KUBO_NOT_PINNED);
 
+	if ((is_absent || has_outcome(m, KUBO_OK)) && store_to_seek(t, m).len > 0) {
+		seek_surplus_holder(t, m);
+		return;
+	}
 	if (has_outcome(m, KUBO_OK)) {
 		if (found_our_pin(m) || m->view->policy->take_adopted)
 			check_removal(t, m);
@@ -898,12 +1078,16 @@ static void after_probe_to_remove(struct task *t, struct move *m)
 
 static void after_identification(struct task *t, struct move *m)
 {
-	if (m->event->yes) {
+	if (wants_dag(t)) {
+		after_identifying_to_hold(t, m);
+	} else if (m->event->yes) {
 		check_removal(t, m);
-		return;
+	} else if (t->attempt.has_holder) {
+		pass_holder(t, m);
+	} else {
+		t->copy.adopted = true;
+		settle(t, m, SIZE_EXACT);
 	}
-	t->copy.adopted = true;
-	settle(t, m, SIZE_EXACT);
 }
 
 /* The report makes a planner decide again (R9). */
@@ -924,7 +1108,9 @@ static void keep_pin(struct task *t, struct move *m)
 
 static void after_check(struct task *t, struct move *m)
 {
-	if (m->event->yes) {
+	if (m->event->yes && t->attempt.has_holder) {
+		release_holder(t, m);
+	} else if (m->event->yes) {
 		/* It is set before the call, because a new order may arrive before the answer. */
 		t->pin.owed = t->pin.hidden != NULL;
 		t->pin.was_pinned &= !t->copy.desired;
@@ -1031,7 +1217,7 @@ static bool is_upload(const struct task *t, const struct move *m)
 {
 	if (t->attempt.fetched || t->copy.state == COPY_PINNED)
 		return false;
-	return !t->copy.adopted || m->event->known_size > 0;
+	return !t->copy.adopted || m->event->known_size > 0 || t->attempt.uploaded;
 }
 
 /* Counts the walk of a new pin as its read-back.  True if the node's setting must be read first. */
@@ -1066,12 +1252,18 @@ static void after_finding(struct task *t, struct move *m)
 	} else if (t->pin.anchored) {
 		t->pin.anchored = false; /* now, because a new order discards the answer */
 		call_anchor(t, m, TASK_UNANCHORING, (struct kubo_op){ .kind = KUBO_PIN_RM });
+	} else if (store_to_seek(t, m).len > 0) {
+		seek_surplus_holder(t, m);
 	} else if (judge_walk(t, m)) {
 		call(t, m, TASK_JUDGING_WALK, (struct kubo_op){ .kind = KUBO_HASH_ON_READ });
 	} else if (task_is_damaged(t)) {
 		enter(t, m, TASK_SCREENING, TASK_ASK);
 	} else if (is_read_due(t, m->view)) {
 		repair(t, m);
+	} else if (lacks_holder(t, m)) {
+		if (size > 0) /* only this probe hears of it */
+			t->attempt.fetched_bytes = size;
+		seek_own_holder(t, m);
 	} else if (t->copy.mode != PIN_DIRECT && size > 0) {
 		settle_with_size(t, m, size);
 	} else if (t->copy.mode != PIN_DIRECT && size_fits_mode(t)) {
@@ -1109,7 +1301,10 @@ static void after_probe_to_pin(struct task *t, struct move *m)
 	t->order.doubts_mode = false;
 	t->pin.is_there = has_outcome(m, KUBO_OK);
 	judge_untried(t);
-	if (has_ordered_pin(t))
+	t->order.doubts_holder &= has_ordered_pin(t);
+	if (t->order.doubts_holder)
+		after_probe_to_hold(t, m);
+	else if (has_ordered_pin(t))
 		after_finding(t, m);
 	else if (!t->pin.is_there && !has_outcome(m, KUBO_NOT_PINNED))
 		fail_call(t, m);
@@ -1280,7 +1475,7 @@ static bool broke_off(struct task *t, struct move *m, bool came_further)
 {
 	const bool is_trouble = node_trouble(m->done->outcome);
 
-	if (came_further || (t->step != TASK_PROBING && !is_trouble))
+	if (came_further || (!only_looks(t) && !is_trouble))
 		t->troubles = 0;
 	if (!is_trouble)
 		return false;
@@ -1331,6 +1526,9 @@ static void on_done(struct task *t, struct move *m)
 		[TASK_ANCHORING] = after_narrowing_step,
 		[TASK_NARROWING] = after_narrowing_step,
 		[TASK_UNANCHORING] = after_narrowing_step,
+		[TASK_SEEKING_HOLDER] = after_seeking,
+		[TASK_HOLDING] = after_holding,
+		[TASK_RELEASING] = after_releasing,
 		[TASK_REMOVING] = after_removal,
 		[TASK_RESTORING] = after_restoring,
 	};
@@ -1339,7 +1537,7 @@ static void on_done(struct task *t, struct move *m)
 	assert(task_step_calls(t->step));
 	if (t->step == TASK_FETCHING)
 		end_fetch(t, m);
-	if (t->step != TASK_PROBING)
+	if (!only_looks(t))
 		t->pin.listings_before = m->view->listings;
 	if (broke_off(t, m, t->partial.furthest.nodes > furthest) || is_excused(t, m))
 		queue(t, m);
@@ -1359,6 +1557,7 @@ static void take_requests(struct task *t, const struct bus_msg *msg)
 	order->asked_at = msg->asked_at;
 	order->read_first = msg->read_first;
 	order->root_first = msg->root_first;
+	order->is_migrated = msg->is_migrated;
 	order->origins = (struct slice_list){ .at = xcalloc(msg->origins.n, sizeof(struct slice)),
 					      .n = msg->origins.n };
 	for (size_t i = 0; i < msg->origins.n; i++)
@@ -1417,8 +1616,8 @@ static void take_copy(struct task *t, const struct bus_msg *msg)
 
 static void on_new_order(struct task *t, struct move *m, const struct bus_msg *msg)
 {
-	const bool may_take_long =
-		t->step == TASK_FETCHING || t->step == TASK_REPAIRING || t->step == TASK_COUNTING;
+	const bool may_take_long = t->step == TASK_FETCHING || t->step == TASK_REPAIRING ||
+				   t->step == TASK_COUNTING || t->step == TASK_HOLDING;
 
 	if (msg->copy.mode > t->copy.mode) /* a missing recursive pin is no loss then */
 		t->pin.was_pinned = false;
@@ -1546,6 +1745,10 @@ static void dispatch(struct task *t, struct move *m, const struct task_event *e)
 		break;
 	case EVENT_DOUBT_MODE:
 		t->order.doubts_mode = true;
+		break;
+	case EVENT_DOUBT_HOLDER:
+		t->order.doubts_holder = true;
+		queue(t, m);
 		break;
 	case EVENT_NOT_LISTED:
 		t->pin.rescue = true;

@@ -13,6 +13,8 @@
 struct task_view { /* of the task's node */
 	const struct worker_policy *policy;
 	const char *pin_name, *agent;
+	const char *store_id;
+	const struct store_ids *holder_stores; /* whose holders the node may have */
 	struct rand *rand;
 	struct arena *mem;       /* for the texts of the action */
 	int64_t now_us, wall_us; /* the first is mono */
@@ -54,15 +56,16 @@ enum task_event_kind {
 	EVENT_CANCEL,    /* `restarts`, `is_stopped` */
 	/* others */
 	EVENT_IMPORTED, /* blocks; `yes`: all of them; `news` and its `limit` if the server asks for grants */
-	EVENT_JUDGE,       /* the deny list says something else of it than before */
-	EVENT_DOUBT_MODE,  /* a direct copy may be pinned recursively */
-	EVENT_NOT_LISTED,  /* by the node; `yes`: so it is surely missing */
-	EVENT_DAMAGED,     /* `text` */
-	EVENT_HURRY,       /* its repair may succeed now */
-	EVENT_PROTECTED,   /* `yes`, or MFS has refused its root */
-	EVENT_UNPROTECTED, /* a collection is postponed, perhaps for this fetch */
-	EVENT_DELETED,     /* its blocks, by a collection; `yes`: because one is undecodable */
-	EVENT_COLLECTED,   /* a collection has succeeded */
+	EVENT_JUDGE,        /* the deny list says something else of it than before */
+	EVENT_DOUBT_MODE,   /* a direct copy may be pinned recursively */
+	EVENT_DOUBT_HOLDER, /* an adopted copy may lack its holder */
+	EVENT_NOT_LISTED,   /* by the node; `yes`: so it is surely missing */
+	EVENT_DAMAGED,      /* `text` */
+	EVENT_HURRY,        /* its repair may succeed now */
+	EVENT_PROTECTED,    /* `yes`, or MFS has refused its root */
+	EVENT_UNPROTECTED,  /* a collection is postponed, perhaps for this fetch */
+	EVENT_DELETED,      /* its blocks, by a collection; `yes`: because one is undecodable */
+	EVENT_COLLECTED,    /* a collection has succeeded */
 };
 
 struct task_event {
@@ -116,6 +119,7 @@ enum task_note {
 	NOTE_SETTLED = 1 << 14,   /* it has carried out its order */
 	NOTE_MEASURE = 1 << 15,   /* its size is not exact */
 	NOTE_READ_BACK = 1 << 16, /* its blocks are still to be read */
+	NOTE_NOT_HELD = 1 << 17,  /* the holder of a settled copy could not be pinned */
 };
 
 struct task_action {

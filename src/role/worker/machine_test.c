@@ -9,6 +9,11 @@
 
 #include <cmocka.h>
 
+#define STORE "0123456789abcdef0123456789"
+#define OURS  "pinfold/" STORE
+
+static const struct store_ids holder_stores = { STORE " " };
+
 struct bench {
 	struct journal journal;
 	struct task *task;
@@ -27,7 +32,9 @@ static int set_up(void **state)
 	b->task = journal_add(&b->journal, &cid);
 	b->policy = (struct worker_policy){ .retry = { .min_us = 10, .max_us = 1000 } };
 	b->view = (struct task_view){ .policy = &b->policy,
-				      .pin_name = "pinfold/test",
+				      .pin_name = OURS,
+				      .store_id = STORE,
+				      .holder_stores = &holder_stores,
 				      .agent = "kubo/0.42.0/",
 				      .rand = &b->rand.base,
 				      .mem = mem,
@@ -97,6 +104,7 @@ static void no_pin_is_added_or_removed_without_its_check(void **state UNUSED)
 				 from == TASK_SCREENING || from == TASK_REFRESHING);
 		assert_int_equal(may_move(from, TASK_REMOVING, false), from == TASK_CHECKING);
 		assert_int_equal(may_move(from, TASK_NARROWING, true), from == TASK_CHECKING);
+		assert_int_equal(may_move(from, TASK_RELEASING, false), from == TASK_CHECKING);
 		assert_false(may_move(from, TASK_FETCHING, false) ||
 			     may_move(from, TASK_REMOVING, true));
 		assert_true(may_move(from, TASK_WAITING, true) &&
@@ -135,8 +143,8 @@ static struct task_event some_event(struct bench *b, struct bus_msg *msg, struct
 	};
 	static const enum task_event_kind others[] = { EVENT_ASSIGNED, EVENT_IMPORTED, EVENT_HURRY,
 						       EVENT_COLLECTED };
-	static const char *const names[] = { "pinfold/test", "pinfold/test direct=theirs",
-					     "theirs" };
+	static const char *const names[] = { OURS, OURS " direct=theirs", "theirs", OURS " holder",
+					     "pinfold/other holder" };
 	const struct task *t = b->task;
 	const uint64_t r = rand_u64(&b->rand.base);
 	struct task_event e = { .kind = answers[t->step],
@@ -159,7 +167,7 @@ static struct task_event some_event(struct bench *b, struct bus_msg *msg, struct
 		*done = (struct kubo_done){ .outcome =
 						    (r >> 33) % (r >> 32 & 1 ? 2 : KUBO_N_OUTCOMES),
 					    .text = "why" };
-		if (t->step == TASK_PROBING)
+		if (t->step == TASK_PROBING || t->step == TASK_SEEKING_HOLDER)
 			done->pin = (struct kubo_pin){ .name = names[(r >> 45) % ARRAY_LEN(names)],
 						       .type = t->pin.probed };
 		else if (t->step == TASK_FETCHING)

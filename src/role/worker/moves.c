@@ -14,7 +14,7 @@ static const struct {
 	[TASK_PROBING] = { .name = "probing",
 			   .next = TO(PROBING) | TO(SCREENING) | TO(JUDGING_WALK) | TO(REPAIRING) |
 				   TO(SIZING) | TO(ANCHORING) | TO(UNANCHORING) | TO(IDENTIFYING) |
-				   TO(CHECKING) | TO(RESTORING) | TO(ENDED) },
+				   TO(CHECKING) | TO(RESTORING) | TO(SEEKING_HOLDER) | TO(ENDED) },
 	[TASK_SCREENING] = { .name = "screening",
 			     .needs = TO_PIN,
 			     .next = TO(REPAIRING) | TO(READING_ROOT) | TO(COUNTING) |
@@ -40,12 +40,17 @@ static const struct {
 	[TASK_ANCHORING] = { .name = "anchoring", .needs = TO_PIN, .next = TO(PROBING) },
 	[TASK_NARROWING] = { .name = "narrowing", .needs = TO_PIN, .next = TO(PROBING) },
 	[TASK_UNANCHORING] = { .name = "unanchoring", .needs = TO_PIN, .next = TO(PROBING) },
+	[TASK_SEEKING_HOLDER] = { .name = "seeking_holder",
+				  .next = TO(PROBING) | TO(HOLDING) | TO(IDENTIFYING) |
+					  TO(CHECKING) },
+	[TASK_HOLDING] = { .name = "holding", .needs = TO_PIN, .next = TO(PROBING) | TO(ENDED) },
+	[TASK_RELEASING] = { .name = "releasing", .next = TO(PROBING) },
 	[TASK_IDENTIFYING] = { .name = "identifying",
-			       .needs = TO_REMOVE,
-			       .next = TO(CHECKING) | TO(ENDED) },
+			       .next = TO(PROBING) | TO(CHECKING) | TO(SEEKING_HOLDER) |
+				       TO(ENDED) },
 	[TASK_CHECKING] = { .name = "checking",
-			    .next = TO(CONFIRMING) | TO(REMOVING) | TO(NARROWING) | TO(PROBING) |
-				    TO(ENDED) },
+			    .next = TO(CONFIRMING) | TO(REMOVING) | TO(NARROWING) | TO(RELEASING) |
+				    TO(PROBING) | TO(ENDED) },
 	[TASK_CONFIRMING] = { .name = "confirming", .needs = TO_REMOVE, .next = TO(PROBING) },
 	[TASK_REMOVING] = { .name = "removing",
 			    .needs = TO_REMOVE,

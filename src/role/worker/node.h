@@ -19,6 +19,7 @@
 #include "role/worker/direct_pins.h"
 #include "role/worker/faults.h"
 #include "role/worker/hash_trust.h"
+#include "role/worker/holders.h"
 #include "role/worker/limits.h"
 #include "role/worker/owner_bounds.h"
 #include "role/worker/partial.h"
@@ -196,6 +197,7 @@ struct node {
 
 	struct node_faults faults;
 	struct claim claim;
+	struct holders holders;
 	struct fault_questions questions;
 	struct node_limits limits;
 	struct protection protection;

@@ -46,12 +46,22 @@ bool pin_name_is(const char *ours, const char *end, const char *name)
 	return after && strcmp(after, end) == 0;
 }
 
-bool pin_name_is_auxiliary(const char *name)
+static bool has_end(const char *name, const char *end)
 {
 	const char *id = rest("pinfold/", name);
-	const char *end = id ? strchr(id, ' ') : NULL;
+	const char *space = id ? strchr(id, ' ') : NULL;
 
-	return end && strcmp(end, PIN_NAME_CLAIM) == 0;
+	return space && strcmp(space, end) == 0;
+}
+
+bool pin_name_is_auxiliary(const char *name)
+{
+	return has_end(name, PIN_NAME_CLAIM) || pin_name_is_holder(name);
+}
+
+bool pin_name_is_holder(const char *name)
+{
+	return has_end(name, PIN_NAME_HOLDER);
 }
 
 struct slice pin_name_store(const char *name)

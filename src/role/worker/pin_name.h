@@ -4,6 +4,7 @@
  *	pinfold/<store id>                    made by us
  *	pinfold/<store id> direct=<name>      made by us over a direct pin of the user's own
  *	pinfold/<store id> claim              the store's claim on the node: see claim.h
+ *	pinfold/<store id> holder             keeps content that somebody else has pinned: see holders.h
  *
  * Kubo holds one pin of a CID: pinning it recursively replaces a direct pin.  So that the
  * user's own comes back when ours goes, ours says what it hides: the node itself remembers,
@@ -15,6 +16,7 @@
 
 #include "base/slice.h"
 #include "kubo/kubo.h"
+#include "role/worker/store_ids.h"
 
 /* `ours` is "pinfold/<store id>"; `name` is of any pin. */
 bool pin_name_is_ours(const char *ours, const char *name);
@@ -28,15 +30,15 @@ const char *pin_name_hidden(const char *ours, const char *name);
 void pin_name_over(const char *ours, const char *direct, char out[KUBO_NAME_MAX + 1]);
 
 /* The ends of the names of pins that are not content.  Only the name shows that, because a tenant can pin any CID. */
-#define PIN_NAME_CLAIM " claim"
+#define PIN_NAME_CLAIM  " claim"
+#define PIN_NAME_HOLDER " holder"
 
 /* Whether the name is `ours` with that end. */
 bool pin_name_is(const char *ours, const char *end, const char *name);
 
 /* Whether it has such an end, and belongs to any store. */
 bool pin_name_is_auxiliary(const char *name);
-
-#define STORE_ID_LEN 26
+bool pin_name_is_holder(const char *name);
 
 /* The store id in the name of a pin that any Pinfold has made; empty for another name. */
 struct slice pin_name_store(const char *name);

@@ -15,6 +15,13 @@ void node_leave_turn(struct task *t)
 	t->among = NULL;
 }
 
+static int32_t priority_of(const struct task *t)
+{
+	if (t->order.doubts_holder)
+		return INT32_MIN;
+	return t->attempt.is_delivered ? INT32_MAX : t->copy.priority;
+}
+
 void node_place(struct node *node, struct task *t, int64_t due_us)
 {
 	node_leave_turn(t);
@@ -22,8 +29,7 @@ void node_place(struct node *node, struct task *t, int64_t due_us)
 	if (due_us != 0)
 		turn_add_retry(t->among, &t->turn, t->order.owner, due_us);
 	else
-		turn_add_fresh(t->among, &t->turn, t->order.owner,
-			       t->attempt.is_delivered ? INT32_MAX : t->copy.priority,
+		turn_add_fresh(t->among, &t->turn, t->order.owner, priority_of(t),
 			       t->order.asked_at);
 }
 

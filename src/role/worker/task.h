@@ -39,6 +39,9 @@ enum task_step {
 	TASK_ANCHORING, /* pin/add and pin/rm, while a recursive pin becomes direct */
 	TASK_NARROWING,
 	TASK_UNANCHORING,
+	TASK_SEEKING_HOLDER, /* pin/ls, pin/add and pin/rm of a holder: see holders.h */
+	TASK_HOLDING,
+	TASK_RELEASING,
 	TASK_REMOVING,  /* pin/rm */
 	TASK_RESTORING, /* pin/add of what our pin hid */
 	TASK_STEPS
@@ -69,18 +72,22 @@ struct task_attempt {  /* cleared by a failure or a new order */
 	bool walked;       /* the pin/add that has just made the pin has read every block */
 	bool checked;      /* its blocks were read after the fetch */
 	bool is_intact;    /* and all of them matched their hashes */
+	bool is_held;      /* our holder is there */
+	bool has_holder;   /* the last seek has found a holder that may have to go */
+	uint8_t n_sought;  /* of the node's stores with holders: so many have none that is to go */
 	bool is_delivered; /* a server has brought all its blocks, so it is pinned before other work */
 	int64_t excused_until; /* mono; a source of its blocks has asked for a pause, so a stall is no failure */
 	uint64_t fetched_bytes; /* the size of the DAG, if its own pin/add has reported that */
 };
 
-struct task_order {                  /* cleared by a new order */
-	struct slice owner;          /* heap */
-	struct slice_list origins;   /* heap */
-	int64_t asked_at;            /* when the newest request for it was made */
-	bool read_first, root_first; /* as in its assignment */
-	bool doubts_mode;            /* it ends without a report unless our pin is recursive */
-	bool keeps_dag;              /* the copy cannot be made direct */
+struct task_order {                               /* cleared by a new order */
+	struct slice owner;                       /* heap */
+	struct slice_list origins;                /* heap */
+	int64_t asked_at;                         /* when the newest request for it was made */
+	bool read_first, root_first, is_migrated; /* as in its assignment */
+	bool doubts_holder; /* it only adds a holder, and ends without a report */
+	bool doubts_mode;   /* it ends without a report unless our pin is recursive */
+	bool keeps_dag;     /* the copy cannot be made direct */
 };
 
 /* The remaining groups describe the node, not the work, and last as long as the task. */

@@ -83,6 +83,7 @@ static bool add_node(struct worker *w, const struct worker_node_options *options
 	node = xcalloc(1, sizeof(*node));
 	*node = (struct node){ .worker = w, .options = *options, .index = index };
 	LIST_INIT(&node->running);
+	holders_note(&node->holders, slice_str(w->store_id));
 	node->journal.salt = rand_u64(w->options.rand);
 	turn_init(&node->turn, owner_bound, &w->bounds);
 	turn_init(&node->removals, NULL, NULL);

@@ -7,7 +7,7 @@
  *
  * A pin counts when Kubo named it (design rule R5).  Pins that the worker makes are
  * called "pinfold/<store id>"; a pin found under another name is the user's own: it is
- * adopted, counts as a copy, and is never removed unless options say so.  A direct pin of
+ * adopted, counts as a copy, gets a holder (holders.h), and is never removed unless options say so.  A direct pin of
  * the user's that ours replaces (Kubo holds one pin of a CID) is put back when ours goes:
  * see pin_name.h.  Between the two calls, pin/rm and pin/add, only this worker knows of it.
  *
@@ -48,6 +48,7 @@
 #include "model/origin_filter.h"
 #include "reconcile/reconcile.h"
 #include "role/coordinator/cluster.h"
+#include "role/worker/store_ids.h"
 
 #define WORKER_MAX_DIALS 64 /* a policy.max_dials that serves: honest ones take milliseconds */
 
@@ -165,10 +166,6 @@ struct verification {
 	bool deep;         /* it also reads every block */
 	unsigned permille; /* how far that has come */
 	struct scrub_counts scrubbed;
-};
-
-struct store_ids {
-	char text[8 * 27 + 1]; /* each is followed by a space; those that do not fit are left out */
 };
 
 struct worker_node { /* a copy, for status pages and metrics */

@@ -9,7 +9,7 @@ slow_under_asan = ['deny', 'reconciler', 'reconciler_counts', 'reconciler_peers'
   'worker_nodes', 'worker_removals', 'worker_scrub']
 foreach t : ['deferred', 'deny', 'embedded_path', 'lanes', 'placing', 'planner', 'reconciler', 'reconciler_burials', 'reconciler_counts',
   'reconciler_orders', 'reconciler_peers', 'room', 'roster', 'shared_copies', 'ttl', 'worker', 'worker_claim', 'worker_compare', 'worker_confirm',
-  'undo', 'worker_deliveries', 'worker_faults', 'worker_limits', 'worker_nodes', 'worker_probes', 'worker_protect', 'worker_reports',
+  'undo', 'worker_deliveries', 'worker_faults', 'worker_holders', 'worker_limits', 'worker_nodes', 'worker_probes', 'worker_protect', 'worker_reports',
   'worker_removals', 'worker_retries', 'worker_room', 'worker_scrub', 'worker_sizes', 'worker_space', 'worker_strays']
   test('role/' + t + '_contract', executable(t + '_contract', t + '_contract.c',
     dependencies: [roles, cmocka, threads]), timeout: 120,

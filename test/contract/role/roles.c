@@ -223,7 +223,7 @@ static void make_worker(struct roles *r)
 						  .bus = r->bus,
 						  .clock = &r->clock,
 						  .rand = &r->rand.base,
-						  .store_id = "test",
+						  .store_id = ROLES_STORE_ID,
 						  .policy = &r->worker_policy,
 						  .nodes = nodes,
 						  .n_nodes = r->options.nodes },

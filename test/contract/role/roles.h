@@ -23,6 +23,8 @@
 
 #define ROLES_NODES_MAX 300
 #define ROLES_LANES_MAX 8
+#define ROLES_STORE_ID  "00000000000000000000007e57"
+#define ROLES_PIN_NAME  "pinfold/" ROLES_STORE_ID
 
 struct roles_options { /* zero means what `roles.c` says */
 	unsigned nodes;

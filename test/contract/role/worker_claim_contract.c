@@ -68,13 +68,13 @@ static struct claim_token token_on_node(struct roles *r)
 	assert_null(fake_kubo_claim_at(r->fake, 0, 1));
 	assert_int_equal(pin->type, KUBO_DIRECT);
 	assert_true(cid_parse(slice_str(pin->cid), &cid, NULL, &err));
-	assert_true(claim_token_parse("test", &cid, &token));
+	assert_true(claim_token_parse(ROLES_STORE_ID, &cid, &token));
 	return token;
 }
 
 static void put_token(struct roles *r, struct claim_token token, const char *name)
 {
-	const struct cid cid = claim_token_cid("test", &token);
+	const struct cid cid = claim_token_cid(ROLES_STORE_ID, &token);
 
 	fake_kubo_put_pin(r->fake, 0, cid_string(&cid).text, KUBO_DIRECT, name);
 }
@@ -84,7 +84,7 @@ static void replace_token(struct roles *r, struct claim_token token)
 	const char *old = arena_printf(r->mem, "%s", fake_kubo_claim_at(r->fake, 0, 0)->cid);
 
 	fake_kubo_lose_pin(r->fake, 0, old);
-	put_token(r, token, "pinfold/test claim");
+	put_token(r, token, ROLES_PIN_NAME " claim");
 }
 
 static struct ulid pin_and_wait(struct roles *r, unsigned n)
@@ -196,7 +196,7 @@ static void a_tenant_cannot_forge_a_token(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start(&usual);
 
-	put_token(r, (struct claim_token){ .counter = 1000 }, "pinfold/test");
+	put_token(r, (struct claim_token){ .counter = 1000 }, ROLES_PIN_NAME);
 	roles_restart_worker(r);
 	roles_run(r, 3 * INTERVAL);
 	assert_false(is_restoring(r));

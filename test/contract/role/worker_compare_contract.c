@@ -2,7 +2,7 @@
 #include "contract/role/worker_roles.h"
 #include "service/restored.h"
 
-#define OURS "pinfold/test" /* the name of the worker's pins */
+#define OURS ROLES_PIN_NAME /* the name of the worker's pins */
 
 static void each_of_many_nodes_is_told(void **state UNUSED)
 {

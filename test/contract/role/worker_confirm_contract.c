@@ -114,7 +114,7 @@ static uint64_t pinned_with_a_direct_survivor(bool dags)
 
 	roles_wish(r, peer_no, PEER_PAUSED);
 	fake_kubo_lose_pin(r->fake, 1 - s.stays, roles_text(r, 1));
-	fake_kubo_put_pin(r->fake, 1 - s.stays, roles_text(r, 1), KUBO_DIRECT, "pinfold/test");
+	fake_kubo_put_pin(r->fake, 1 - s.stays, roles_text(r, 1), KUBO_DIRECT, ROLES_PIN_NAME);
 	fake_kubo_lose_repo(r->fake, s.stays);
 	fake_kubo_fetch(r->fake, s.stays, roles_text(r, 1), FAKE_KUBO_NEVER);
 	roles_run(r, 30 * US_PER_MIN);

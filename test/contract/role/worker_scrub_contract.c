@@ -398,7 +398,7 @@ static void an_upload_is_read_once_and_an_adopted_pin_is_not(void **state UNUSED
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(0, 0, 0);
 
-	fake_kubo_put_pin(r->fake, 0, roles_text(r, 0), KUBO_RECURSIVE, "pinfold/test");
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 0), KUBO_RECURSIVE, ROLES_PIN_NAME);
 	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, "the user's");
 	fake_kubo_knobs(r->fake, 0)->export_us = 10 * US_PER_S;
 	for (unsigned i = 0; i < 2; i++)

@@ -13,7 +13,7 @@ static void a_stray_that_is_kept_for_a_pin_is_charged(void **state UNUSED)
 	struct slice nowhere = SLICE_LIT("nowhere");
 
 	roles_pin(r, "ada", 1, &(struct pin_ask){ .given = ASK_ZONES, .zones = { &nowhere, 1 } });
-	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, "pinfold/test");
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), KUBO_RECURSIVE, ROLES_PIN_NAME);
 	roles_run(r, 3 * US_PER_H);
 	assert_true(is_on_node(r));
 	assert_true(charged_bytes(r, "ada") > 0);
@@ -29,7 +29,7 @@ static struct roles *stray_on_a_resting_node(enum peer_wish wish, enum kubo_type
 	roles_run(r, US_PER_MIN);
 	fake_kubo_fetch(r->fake, 1, roles_text(r, 1), FAKE_KUBO_NEVER);
 	roles_pin(r, "ada", 1, &(struct pin_ask){ .direct = wants_direct });
-	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), type, "pinfold/test");
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 1), type, ROLES_PIN_NAME);
 	roles_run(r, 3 * US_PER_H);
 	assert_true(is_on_node(r));
 	assert_null(fake_kubo_pin(r->fake, 1, roles_text(r, 1)));

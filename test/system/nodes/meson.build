@@ -4,6 +4,7 @@ system_tests += {
   'four_kubos': {'run': [files('four_kubos_test.py'), 'FourKubos'], 'suites': ['once', 'more'], 'priority': 20},
   'four_kubos_on_cassandra': {'run': [files('four_kubos_test.py'), 'OnCassandra'], 'suites': ['once', 'full'],
     'alone': true},
+  'holders': {'run': [files('holders_test.py')], 'suites': ['once', 'more']},
   'kubo_keeps': {'run': [files('kubo_keeps_test.py')], 'suites': ['more'], 'timeout': 600, 'priority': 20},
   'kubo_tls': {'run': [files('kubo_tls_test.py')], 'suites': ['more'], 'timeout': 300, 'priority': 15},
   'kubo_tool': {'run': [files('kubo_tool_test.py')], 'suites': ['once', 'more']},

@@ -348,7 +348,8 @@ class FakeKubo:
         self.order("fault", name=name, **query)
 
     def pins(self):
-        return {line["Cid"]: line["Name"] for line in self.order("pins").lines}
+        """Without Pinfold's holders."""
+        return {line["Cid"]: line["Name"] for line in self.order("pins").lines if not line["Name"].endswith(" holder")}
 
 
 class FakeScylla:
@@ -431,7 +432,9 @@ class Kubo:
         return reply.json["Keys"][cid].get("Name", "") if reply.status == 200 else None
 
     def pins(self):
-        return set(self.rpc("pin/ls", type="recursive").json.get("Keys", {}))
+        """Without Pinfold's holders."""
+        pins = self.rpc("pin/ls", type="recursive", names="true").json.get("Keys", {})
+        return {cid for cid, pin in pins.items() if not pin.get("Name", "").endswith(" holder")}
 
     def running(self, command, cid):
         """Whether a call of that command is in work on the node."""
