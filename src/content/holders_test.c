@@ -92,7 +92,7 @@ static void free_link(struct node_link *link UNUSED)
 }
 
 static struct node_link *open_link(struct nodes *nodes UNUSED, uint32_t peer_no UNUSED,
-				   enum node_use use UNUSED)
+				   enum node_use use UNUSED, uint64_t upload_bytes UNUSED)
 {
 	static const struct node_link_ops ops = { free_link };
 	static struct node_link link = { &ops };

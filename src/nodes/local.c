@@ -30,8 +30,8 @@ struct local_link {
 	struct node_link base;
 	struct worker *worker;
 	uint32_t peer_no;
-	struct worker_loan loan;          /* zeroed unless the node is held */
-	const struct worker_loan *upload; /* `loan`, or that of the link that it has joined */
+	struct worker_loan loan;    /* zeroed unless the node is held */
+	struct worker_loan *upload; /* `loan`, or that of the link that it has joined */
 	struct kubo_connection *connection;
 	struct idle_connections *idle; /* where the connection goes afterwards; NULL: nowhere */
 	const char *url;
@@ -179,6 +179,12 @@ static bool step_call(struct node_call *base, struct kubo_step *step, struct err
 	clock_init_system(&clock);
 	began_at = clock_mono_us(&clock);
 	ok = kubo_exchange_step(call->exchange, step, err);
+	if (ok && step->body.len < unsent &&
+	    !worker_note_sent(call->link->upload, unsent - step->body.len)) {
+		err_set(err, ERR_UNAVAILABLE,
+			"the Kubo node has no room for the rest of the upload");
+		return err_because(err, ERR_CAUSE_NODE_FAULT);
+	}
 	if (step->done || reply->len > before || step->body.len < unsent)
 		call->silent_us = 0;
 	else if (ok)
@@ -210,9 +216,9 @@ static bool deliver(struct node_link *base, const struct delivery_news *news, ui
 {
 	const struct local_link *link = CONTAINER_OF(base, struct local_link, base);
 	struct wakeup answered;
-	struct grant_question question = { .peer_no = link->peer_no,
-					   .news = *news,
-					   .answered = &answered };
+	struct grant_question question = {
+		.peer_no = link->peer_no, .loan = link->upload, .news = *news, .answered = &answered
+	};
 	struct clock clock;
 
 	clock_init_system(&clock);
@@ -241,7 +247,14 @@ static void free_link(struct node_link *base)
 	xfree(link);
 }
 
-static struct node_link *link_to(struct local_nodes *l, uint32_t peer_no, enum node_use use)
+static bool borrow(struct local_link *link, uint64_t upload_bytes)
+{
+	return worker_lend(link->worker, link->peer_no, &link->loan) &&
+	       (upload_bytes == 0 || worker_charge_upload(&link->loan, upload_bytes));
+}
+
+static struct node_link *link_to(struct local_nodes *l, uint32_t peer_no, enum node_use use,
+				 uint64_t upload_bytes)
 {
 	static const struct node_link_ops ops = { free_link, open_call, step_call, close_call,
 						  deliver };
@@ -254,7 +267,7 @@ static struct node_link *link_to(struct local_nodes *l, uint32_t peer_no, enum n
 	link->worker = worker;
 	link->peer_no = peer_no;
 	link->upload = &link->loan;
-	if (use == NODE_HOLD ? worker_lend(worker, peer_no, &link->loan)
+	if (use == NODE_HOLD ? borrow(link, upload_bytes)
 			     : worker_kubo_of(worker, peer_no, &node)) {
 		if (use == NODE_HOLD) {
 			node = link->loan.kubo;
@@ -336,12 +349,13 @@ static bool verify(struct nodes *nodes, uint32_t peer_no, const struct verify_or
 				     : worker_order_verify(l->worker, peer_no, order);
 }
 
-static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)
+static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use,
+				   uint64_t upload_bytes)
 {
 	struct local_nodes *l = downcast(nodes);
 
-	return is_remote(l, peer_no) ? nodes_link(l->remote, peer_no, use)
-				     : link_to(l, peer_no, use);
+	return is_remote(l, peer_no) ? nodes_open_link(l->remote, peer_no, use, upload_bytes)
+				     : link_to(l, peer_no, use, upload_bytes);
 }
 
 struct nodes *nodes_local_and(struct worker *worker, struct nodes *remote, struct arena *mem)
@@ -353,11 +367,11 @@ struct nodes *nodes_local_and(struct worker *worker, struct nodes *remote, struc
 	return &l->base;
 }
 
-void nodes_local_join_loan(struct node_link *link, const struct node_link *held)
+void nodes_local_join_loan(struct node_link *link, struct node_link *held)
 {
 	assert(link->ops == held->ops && link->n_calls == 0);
 	CONTAINER_OF(link, struct local_link, base)->upload =
-		&CONTAINER_OF(held, const struct local_link, base)->loan;
+		&CONTAINER_OF(held, struct local_link, base)->loan;
 }
 
 void nodes_local_close(struct nodes *nodes)

@@ -12,7 +12,7 @@ struct nodes *nodes_local_and(struct worker *worker, struct nodes *remote, struc
 
 /* Makes the calls of `link` part of the upload that holds a node through `held`, so that the worker
  * knows the roots that they pin.  Both are links of nodes_local().  `held` must outlive those calls. */
-void nodes_local_join_loan(struct node_link *link, const struct node_link *held);
+void nodes_local_join_loan(struct node_link *link, struct node_link *held);
 
 /* Closes the connections that links of NODE_SERVE have left open.  NULL is fine. */
 void nodes_local_close(struct nodes *nodes);

@@ -53,13 +53,19 @@ void nodes_cancel_calls(struct nodes *nodes)
 		nodes->cancelled = true;
 }
 
-struct node_link *nodes_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)
+struct node_link *nodes_open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use,
+				  uint64_t upload_bytes)
 {
-	struct node_link *link = nodes ? nodes->ops->link(nodes, peer_no, use) : NULL;
+	struct node_link *link = nodes ? nodes->ops->link(nodes, peer_no, use, upload_bytes) : NULL;
 
 	if (link)
 		link->nodes = nodes;
 	return link;
+}
+
+struct node_link *nodes_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)
+{
+	return nodes_open_link(nodes, peer_no, use, 0);
 }
 
 void node_link_free(struct node_link *link)

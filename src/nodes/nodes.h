@@ -55,6 +55,9 @@ enum node_use {
 
 /* NULL if no worker manages the peer.  For NODE_HOLD, also if the node is not up or is collecting. */
 struct node_link *nodes_link(struct nodes *nodes, uint32_t peer_no, enum node_use use);
+/* The same, but a hold is charged the bytes of an upload.  NULL also if the node has no room for them beside its other work. */
+struct node_link *nodes_open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use,
+				  uint64_t upload_bytes);
 void node_link_free(struct node_link *link); /* after its calls; NULL is fine */
 DEFINE_CLEANUP(struct node_link, node_link_free)
 

@@ -17,7 +17,8 @@ struct nodes_ops {
 			 struct kubo_progress *out);
 	enum worker_gc (*collect)(struct nodes *nodes, uint32_t peer_no, bool force);
 	bool (*verify)(struct nodes *nodes, uint32_t peer_no, const struct verify_order *order);
-	struct node_link *(*link)(struct nodes *nodes, uint32_t peer_no, enum node_use use);
+	struct node_link *(*link)(struct nodes *nodes, uint32_t peer_no, enum node_use use,
+				  uint64_t upload_bytes);
 };
 
 struct nodes {

@@ -91,9 +91,10 @@ static bool is_faulty(const struct node_pool *pool, const struct peer_row *peer)
 }
 
 static bool borrow(const struct node_pool *pool, const struct peer_row *peer,
-		   struct node_loan *loan)
+		   const struct node_needs *needs, struct node_loan *loan)
 {
-	*loan = (struct node_loan){ .link = nodes_link(pool->nodes, peer->peer_no, NODE_HOLD),
+	*loan = (struct node_loan){ .link = nodes_open_link(pool->nodes, peer->peer_no, NODE_HOLD,
+							    needs->bytes),
 				    .peer_id = peer->peer_id,
 				    .peer_no = peer->peer_no,
 				    .peer = peer };
@@ -118,7 +119,7 @@ static void borrow_best(const struct node_pool *pool, struct node_loan *loan,
 			return;
 		tried[best - peers] = true;
 		if ((is_faulty(pool, best) || best->peer_no == needs->avoided) == faulty)
-			(void)borrow(pool, best, loan);
+			(void)borrow(pool, best, needs, loan);
 	}
 }
 
@@ -253,7 +254,7 @@ bool node_pool_borrow_several(struct node_pool *pool, const struct node_needs *n
 		chosen = place_further(pool, needs, further, out->peer, peers, n, mem);
 	assert(chosen.n == 0 || &peers[chosen.peers[0]] == out->peer);
 	for (size_t i = 1; i < chosen.n; i++)
-		*n_loans += borrow(pool, &peers[chosen.peers[i]], &out[*n_loans]);
+		*n_loans += borrow(pool, &peers[chosen.peers[i]], needs, &out[*n_loans]);
 	if (out->link)
 		return true;
 	out->never_had_node = has_never_had_node(pool->nodes, peers, n);

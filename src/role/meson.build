@@ -27,6 +27,7 @@ role = declare_dependency(
     'worker/carry.c',
     'worker/claim.c',
   'worker/holders.c',
+  'worker/room_ledger.c',
   'worker/store_ids.c',
     'worker/confirm.c',
     'worker/contest.c',

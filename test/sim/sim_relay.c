@@ -84,7 +84,9 @@ static bool deliver(struct node_link *base, const struct delivery_news *news, ui
 {
 	struct sim_link *link = link_of(base);
 	struct sim *sim = link->server->sim;
-	struct grant_question question = { .peer_no = link->peer_no, .news = *news };
+	struct grant_question question = { .peer_no = link->peer_no,
+					   .loan = &link->loan,
+					   .news = *news };
 
 	if (!is_connected(link) || sim_chance(sim, sim->fault.call / 10))
 		return false;
@@ -98,7 +100,8 @@ static bool deliver(struct node_link *base, const struct delivery_news *news, ui
 	return question.is_answered && !sim_chance(sim, sim->fault.call / 10);
 }
 
-static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)
+static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use,
+				   uint64_t upload_bytes UNUSED)
 {
 	static const struct node_link_ops ops = { .free = free_link, .deliver = deliver };
 	struct process *server = CONTAINER_OF(nodes, struct sim_relay, nodes)->process;

@@ -113,6 +113,23 @@ static void return_if_unused(struct tunnel *loan)
 		node_link_free(TAKE(loan->node));
 }
 
+static void join_loan(struct tunnel *t, struct tunnel *loan)
+{
+	if (!loan)
+		return;
+	nodes_local_join_loan(t->node, loan->node);
+	t->loan = loan;
+	loan->n_calls++;
+}
+
+static void leave_loan(struct tunnel *t)
+{
+	if (!t->loan)
+		return;
+	t->loan->n_calls--;
+	return_if_unused(TAKE(t->loan));
+}
+
 static void *run_call(void *arg)
 {
 	CLEANUP(buf_free) struct buf bytes = { 0 };
@@ -134,10 +151,7 @@ static void *run_call(void *arg)
 			"the worker has stopped the call to its node");
 	else if (!ok)
 		t->failure = err;
-	if (t->loan) {
-		t->loan->n_calls--;
-		return_if_unused(TAKE(t->loan));
-	}
+	leave_loan(t);
 	t->ended = true;
 	answer_if_due(t);
 	pthread_mutex_unlock(&t->all->lock);
@@ -155,6 +169,7 @@ static void *run_delivery(void *arg)
 	t->answer.granted = granted;
 	if (!ok)
 		t->failure = err;
+	leave_loan(t);
 	t->ended = true;
 	answer_if_due(t);
 	pthread_mutex_unlock(&t->all->lock);
@@ -168,7 +183,9 @@ static struct tunnel *add_tunnel(struct tunnels *all, const PbOrder *order, enum
 {
 	const bool serves = use == NODE_SERVE;
 	const bool has_room = all->n[serves] < (serves ? TUNNELS_SERVING_MAX : TUNNELS_MAX);
-	struct node_link *node = has_room ? nodes_link(all->nodes, order->peer, use) : NULL;
+	struct node_link *node =
+		has_room ? nodes_open_link(all->nodes, order->peer, use, order->upload_bytes)
+			 : NULL;
 	struct tunnel *t;
 
 	if (!node)
@@ -217,21 +234,19 @@ static struct tunnel *start_call(struct tunnels *all, const PbOrder *order)
 	if (!t)
 		return NULL;
 	t->has_body = request.content_type != NULL;
-	if (loan)
-		nodes_local_join_loan(t->node, loan->node);
+	join_loan(t, loan);
 	t->is_call = node_call_open(t->node, &request, &t->call, &refused) &&
 		     pthread_create(&t->thread, NULL, run_call, t) == 0;
 	t->closed = !t->is_call;
-	if (loan && t->is_call) {
-		t->loan = loan;
-		loan->n_calls++;
-	}
+	if (!t->is_call)
+		leave_loan(t);
 	return t->is_call ? t : NULL;
 }
 
 static bool start_delivery(struct tunnels *all, const PbOrder *order, const PbAnswer *answer)
 {
 	const Pinfold__V1__DeliveryNews *news = order->news;
+	struct tunnel *loan = loan_of(all, order);
 	struct tunnel *t;
 	struct cid cid;
 
@@ -251,10 +266,13 @@ static bool start_delivery(struct tunnels *all, const PbOrder *order, const PbAn
 	t->last = true;
 	t->answer = *answer;
 	t->answer_at = INT64_MAX;
+	join_loan(t, loan);
 	t->is_call = pthread_create(&t->thread, NULL, run_delivery, t) == 0;
 	t->closed = !t->is_call;
-	if (!t->is_call)
+	if (!t->is_call) {
 		t->answer_at = 0;
+		leave_loan(t);
+	}
 	return t->is_call;
 }
 

@@ -177,13 +177,14 @@ static void free_link(struct node_link *base)
 	xfree(link);
 }
 
-static bool hold(struct remote_link *link)
+static bool hold(struct remote_link *link, uint64_t upload_bytes)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	PbOrder order = order_on(link, ORDER_KIND(LEND), new_handle(link->hub));
 	const PbAnswer *answer;
 
 	order.idle_us = HOLD_US;
+	order.upload_bytes = upload_bytes;
 	answer = hub_ask(link->hub, &order, mem);
 	if (!answer || answer->result) /* a worker that is only slow may still hold the node */
 		link->loan = order.handle;
@@ -242,6 +243,7 @@ static bool deliver(struct node_link *base, const struct delivery_news *news, ui
 	sent.pause_us = news->pause_us;
 	order.cid = grpc_bytes(cid_slice(&news->cid));
 	order.news = &sent;
+	order.loan = link->loan;
 	answer = hub_ask_on(link->hub, &order, base, mem);
 	*granted = answer ? answer->granted : 0;
 	return answer && !*answer->error;
@@ -252,7 +254,8 @@ static struct hub *hub_of(struct nodes *nodes)
 	return CONTAINER_OF(nodes, struct remote_nodes, base)->hub;
 }
 
-static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use)
+static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum node_use use,
+				   uint64_t upload_bytes)
 {
 	static const struct node_link_ops ops = { free_link, open_call, step_call, close_call,
 						  deliver };
@@ -264,7 +267,7 @@ static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no, enum n
 		return NULL;
 	link = xmalloc(sizeof(*link));
 	*link = (struct remote_link){ { &ops }, hub, worker, peer_no };
-	if (use != NODE_HOLD || hold(link))
+	if (use != NODE_HOLD || hold(link, upload_bytes))
 		return &link->base;
 	free_link(&link->base);
 	return NULL;

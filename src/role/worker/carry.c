@@ -74,6 +74,7 @@ static struct task_action decide(struct node *node, struct task *t, const struct
 	node_count_task(node, t, -1);
 	action = task_decide(t, event, &view);
 	node_count_task(node, t, 1);
+	limits_charge(node, t);
 	node->limits.may_have_limited |= t->partial.facts.limit != FETCH_LIMIT_NONE;
 	if (t->partial.left_bytes != left_bytes)
 		space_add_leftover(node, t->order.owner,

@@ -53,6 +53,14 @@ static uint64_t answer(struct node *node, const struct delivery_news *news)
 	return granted;
 }
 
+/* The lock is held, so the question is not withdrawn and its loan is not returned. */
+static void charge(const struct grant_question *q, uint64_t bytes)
+{
+	if (q->loan && q->loan->node)
+		room_charge_set(&q->loan->node->room, &q->loan->charge,
+				(struct room_charge){ ROOM_DELIVERY, bytes });
+}
+
 /* The lock is released during an answer, which may ask the server.  Later questions wait for the next step. */
 void deliveries_step(struct worker *w)
 {
@@ -68,12 +76,16 @@ void deliveries_step(struct worker *w)
 		uint64_t granted;
 
 		TAILQ_REMOVE(&w->questions, w->answering, link);
+		if (news.asks || news.is_whole)
+			charge(w->answering, 0);
 		pthread_mutex_unlock(&w->lock);
 		granted = node && node->state == NODE_UP ? answer(node, &news) : 0;
 		pthread_mutex_lock(&w->lock);
 		if (!w->answering)
 			continue;
 		w->answering->granted = granted;
+		if (granted > 0)
+			charge(w->answering, granted);
 		w->answering->is_answered = true;
 		if (w->answering->answered)
 			wakeup_knock(w->answering->answered);

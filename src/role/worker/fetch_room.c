@@ -18,6 +18,15 @@ uint64_t room_lacked(const struct room_fetch *fetch)
 	return fetch->before.min_size > present ? fetch->before.min_size - present : 0;
 }
 
+uint64_t room_left(struct node_room room)
+{
+	const uint64_t taken = room.used + room.reserved;
+
+	if (room.capacity == 0)
+		return UINT64_MAX;
+	return room.capacity > taken ? room.capacity - taken : 0;
+}
+
 bool room_admits(struct node_room room, const struct room_fetch *fetch)
 {
 	const uint64_t lacked = room_lacked(fetch);
@@ -49,17 +58,15 @@ bool room_stops(struct node_room room, const struct room_fetch *fetch)
 
 bool room_takes_another(struct node_room room, unsigned n_unreported)
 {
-	if (n_unreported == 0 || room.capacity == 0)
-		return true;
-	return room.used + n_unreported * RESERVE_USUAL < room.capacity;
+	return n_unreported == 0 || n_unreported * RESERVE_USUAL < room_left(room);
 }
 
 uint64_t room_grant(struct node_room room, uint64_t dag_bytes, uint64_t next_bytes)
 {
-	const uint64_t left = room.capacity > room.used ? room.capacity - room.used : 0;
+	const uint64_t left = room_left(room);
 	uint64_t bytes = dag_bytes == 0 ? SMALL_BYTES : GRANT_BYTES_MAX;
 
-	if (room.capacity > 0 && left / 32 < bytes)
+	if (left / 32 < bytes)
 		bytes = left / 32 + 1;
 	return bytes > next_bytes ? bytes : next_bytes;
 }

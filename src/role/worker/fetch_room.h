@@ -12,7 +12,7 @@
 struct node_room {
 	uint64_t capacity; /* StorageMax; 0: not known */
 	uint64_t used;
-	uint64_t reserved; /* what running fetches are known to lack */
+	uint64_t reserved; /* the charges of room_ledger.h */
 	uint64_t full_at;  /* the used bytes at which its disk was recently full; 0: it was not */
 };
 
@@ -24,6 +24,9 @@ struct room_fetch {
 
 /* The bytes that the fetch is known to lack. */
 uint64_t room_lacked(const struct room_fetch *fetch);
+
+/* What is neither used nor reserved; UINT64_MAX without a capacity. */
+uint64_t room_left(struct node_room room);
 
 /* Whether a fetch may start to ask the network for blocks. */
 bool room_admits(struct node_room room, const struct room_fetch *fetch);

@@ -11,8 +11,11 @@
 
 static void drop_tasks(struct node *node)
 {
-	FOR_EACH_TASK (t, &node->journal)
+	FOR_EACH_TASK (t, &node->journal) {
 		node_leave_turn(t);
+		limits_return(node, t);
+	}
+	assert(room_ledger_charged(&node->room, ROOM_FETCH) == 0);
 	journal_clear(&node->journal);
 	map_free(&node->limits.overruns);
 }
@@ -20,6 +23,8 @@ static void drop_tasks(struct node *node)
 void node_deinit(struct node *node)
 {
 	drop_tasks(node);
+	assert(node->gc.loans > 0 || room_ledger_total(&node->room) == 0);
+	room_ledger_deinit(&node->room);
 	turn_deinit(&node->turn);
 	turn_deinit(&node->removals);
 	map_free(&node->unmeasured);

@@ -46,18 +46,42 @@ static uint64_t assumed_used(const struct node *node)
 
 static struct node_room room_of(const struct node *node)
 {
-	struct node_room room = { .capacity = node->capacity_bytes,
-				  .used = assumed_used(node),
-				  .full_at = node->limits.full_at };
+	return (struct node_room){ .capacity = node->capacity_bytes,
+				   .used = assumed_used(node),
+				   .reserved = room_ledger_total(&node->room),
+				   .full_at = node->limits.full_at };
+}
 
-	FOR_EACH_RUNNING (t, node) {
-		if (is_online_fetch(t) && t->partial.facts.min_size > 0) {
-			const struct room_fetch fetch = room_fetch_of(t);
+/* For what can wait until the next measurement. */
+static struct node_room least_room_of(const struct node *node)
+{
+	return (struct node_room){ .capacity = node->capacity_bytes,
+				   .used = most_used(node),
+				   .reserved = room_ledger_total(&node->room) };
+}
 
-			room.reserved += room_lacked(&fetch);
-		}
-	}
-	return room;
+void limits_charge(struct node *node, struct task *t)
+{
+	const struct room_fetch fetch = room_fetch_of(t);
+	const uint64_t bytes = is_online_fetch(t) ? room_lacked(&fetch) : 0;
+
+	if (bytes != t->charge.bytes)
+		room_charge_set(&node->room, &t->charge, (struct room_charge){ ROOM_FETCH, bytes });
+}
+
+void limits_return(struct node *node, struct task *t)
+{
+	if (t->charge.bytes > 0)
+		room_charge_set(&node->room, &t->charge, (struct room_charge){ 0 });
+}
+
+static void take_balance(struct node *node)
+{
+	const struct node_room room = { .capacity = node->capacity_bytes, .used = most_used(node) };
+	const uint64_t written =
+		room_ledger_balance(&node->room, room_left(room), room_is_overdrawn(room_of(node)));
+
+	node->limits.walked += written;
 }
 
 static bool may_have_filled(const struct node *node)
@@ -66,24 +90,26 @@ static bool may_have_filled(const struct node *node)
 	       most_used(node) >= node->capacity_bytes;
 }
 
-/* Uploads and a second worker fill the node too, and this worker sees their bytes only in a measurement. */
+/* Kubo's other users fill the node too, and this worker sees their bytes only in a measurement. */
 static bool needs_measuring(const struct node *node)
 {
 	const uint64_t unmeasured = node->limits.walked - node->limits.measured;
+	uint64_t taken;
 
 	if (node->measured_at == 0)
 		return true;
 	if (node->capacity_bytes == 0 || unmeasured == 0)
 		return false;
-	if (most_used(node) + unmeasured >= node->capacity_bytes)
+	taken = most_used(node) + room_ledger_charged(&node->room, ROOM_UPLOAD);
+	if (taken + unmeasured >= node->capacity_bytes)
 		return true;
-	return most_used(node) > node->capacity_bytes / 2 &&
+	return taken > node->capacity_bytes / 2 &&
 	       node_mono_us(node) - node->used_at >= MEASURE_US;
 }
 
 int64_t limits_next_start(const struct node *node)
 {
-	const struct node_room room = { .capacity = node->capacity_bytes, .used = most_used(node) };
+	const struct node_room room = least_room_of(node);
 	int64_t first_report = INT64_MAX, now;
 	unsigned n_unreported = 0;
 
@@ -258,7 +284,7 @@ static enum fetch_limit room_limit_of_delivery(const struct node *node, const st
 enum fetch_limit limits_grant(struct node *node, const struct task *t,
 			      const struct delivery_news *news, uint64_t *granted)
 {
-	const struct node_room room = { .capacity = node->capacity_bytes, .used = most_used(node) };
+	const struct node_room room = least_room_of(node);
 	/* A direct pin holds only the root, so the rest of its DAG is new content. */
 	const bool is_held = t->pin.probed == KUBO_RECURSIVE || news->dag_bytes == 0;
 	const bool is_repair = task_is_damaged(t) && t->pin.is_there && is_held;
@@ -302,10 +328,12 @@ static bool has_reported_excess(const struct node *node, const struct task *t)
 	       t->fetch.seen_at > node->limits.over_since;
 }
 
+/* An upload cannot be resumed, so it keeps the room that it was charged. */
 static void stop_fetches(struct node *node)
 {
-	const struct node_room room = room_of(node);
+	struct node_room room = room_of(node);
 
+	room.used += room_ledger_charged(&node->room, ROOM_UPLOAD);
 	FOR_EACH_RUNNING (t, node) {
 		const struct room_fetch fetch = room_fetch_of(t);
 
@@ -381,6 +409,7 @@ bool limits_step(struct node *node, int64_t *due_us, struct err *err)
 {
 	struct node_limits *limits = &node->limits;
 
+	take_balance(node);
 	if (limits->has_news) {
 		limits->has_news = false;
 		stop_fetches(node);

@@ -17,7 +17,8 @@ struct delivery_news;
 struct node;
 
 struct node_limits {
-	uint64_t walked;          /* by all fetches so far; the node has grown by no more */
+	uint64_t
+		walked; /* by all fetches, deliveries and uploads so far; the node has grown by no more */
 	uint64_t asked;           /* that sum when the last measurement began */
 	uint64_t measured;        /* and when the last one began that has succeeded */
 	int64_t unanswered_since; /* mono; when the first measurement after that began; 0: none has */
@@ -45,6 +46,10 @@ enum fetch_limit limits_admit(struct node *node, const struct task *task);
 /* The same for a delivery.  Unless a limit stops it, *granted more bytes may be imported. */
 enum fetch_limit limits_grant(struct node *node, const struct task *task,
 			      const struct delivery_news *news, uint64_t *granted);
+
+/* Charges the task what its fetch is known to lack, after each of its events; or nothing, before it is freed. */
+void limits_charge(struct node *node, struct task *task);
+void limits_return(struct node *node, struct task *task);
 
 /* The task's fetch has come so far.  Call it before the task learns that. */
 void limits_advance(struct node *node, const struct task *task, struct kubo_progress progress);

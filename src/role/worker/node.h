@@ -200,6 +200,7 @@ struct node {
 	struct holders holders;
 	struct fault_questions questions;
 	struct node_limits limits;
+	struct room_ledger room;
 	struct protection protection;
 	struct sharing sharing;
 	struct node_collection gc;

@@ -37,6 +37,7 @@ void node_forget(struct node *node, struct task *t)
 {
 	node_leave_turn(t);
 	node_count_task(node, t, -1);
+	limits_return(node, t);
 	unpin_clear_failure(node, t);
 	journal_remove(&node->journal, t);
 }

@@ -11,6 +11,7 @@
 #include "kubo/kubo.h"
 #include "model/cid.h"
 #include "model/copy_status.h"
+#include "role/worker/room_ledger.h"
 #include "role/worker/turn.h"
 
 #define TASK_ERROR_MAX COPY_TEXT_MAX
@@ -154,6 +155,7 @@ struct task {
 	struct turn *among;                /* where it has its turns */
 	LIST_ENTRY(task) running;          /* while a call runs */
 	uint64_t op;                       /* that call; 0 = none */
+	struct room_charge charge;         /* what its running fetch is known to lack */
 	struct confirmation *confirmation; /* of a removal, for its current turn; see confirm.c */
 	unsigned resume_round;             /* the last one in which its limit was checked */
 	bool unpin_fails;                  /* it is a subject of JOB_UNPIN */

@@ -83,6 +83,7 @@ static bool add_node(struct worker *w, const struct worker_node_options *options
 	node = xcalloc(1, sizeof(*node));
 	*node = (struct node){ .worker = w, .options = *options, .index = index };
 	LIST_INIT(&node->running);
+	room_ledger_init(&node->room);
 	holders_note(&node->holders, slice_str(w->store_id));
 	node->journal.salt = rand_u64(w->options.rand);
 	turn_init(&node->turn, owner_bound, &w->bounds);
@@ -585,10 +586,27 @@ void worker_return(struct worker_loan *loan)
 {
 	if (loan->node) {
 		uploaded_end(loan);
+		room_charge_set(&loan->node->room, &loan->charge, (struct room_charge){ 0 });
 		atomic_fetch_sub(&loan->node->gc.loans, 1);
 		worker_knock(loan->node->worker);
 	}
 	*loan = (struct worker_loan){ 0 };
+}
+
+bool worker_charge_upload(struct worker_loan *loan, uint64_t bytes)
+{
+	return room_charge_upload(&loan->node->room, &loan->charge, bytes);
+}
+
+bool worker_note_sent(struct worker_loan *loan, uint64_t bytes)
+{
+	const enum room_spent spent =
+		loan->node ? room_charge_spend(&loan->node->room, &loan->charge, bytes)
+			   : SPENT_WITHIN;
+
+	if (spent == SPENT_MUCH)
+		worker_knock(loan->node->worker);
+	return spent != SPENT_TOO_MUCH;
 }
 
 enum worker_gc worker_order_gc(struct worker *w, uint32_t peer_no, bool force)

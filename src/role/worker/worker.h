@@ -48,6 +48,7 @@
 #include "model/origin_filter.h"
 #include "reconcile/reconcile.h"
 #include "role/coordinator/cluster.h"
+#include "role/worker/room_ledger.h"
 #include "role/worker/store_ids.h"
 
 #define WORKER_MAX_DIALS 64 /* a policy.max_dials that serves: honest ones take milliseconds */
@@ -223,14 +224,20 @@ bool worker_kubo_of(struct worker *w, uint32_t peer_no, struct kubo_node *out);
 
 struct worker_loan { /* the texts live as long as the worker */
 	struct kubo_node kubo;
-	const char *pin_name; /* the name of Pinfold's pins */
-	struct node *node;    /* NULL: nothing is borrowed */
+	const char *pin_name;      /* the name of Pinfold's pins */
+	struct node *node;         /* NULL: nothing is borrowed */
+	struct room_charge charge; /* of an upload, or the last grant of a delivery */
 };
 
 /* From any thread: lends that peer's node to the caller.  No garbage collection starts on it until
  * the loan is returned.  False: it is not up, is not managed here, or a collection is under way. */
 bool worker_lend(struct worker *w, uint32_t peer_no, struct worker_loan *out);
 void worker_return(struct worker_loan *loan); /* a zeroed loan is allowed */
+
+/* Charges the loan the bytes that an upload will bring.  False: the node has no room for them. */
+bool worker_charge_upload(struct worker_loan *loan, uint64_t bytes);
+/* The borrower has sent so many bytes.  False: it is an upload, and must stop because the node is overdrawn.  A zeroed loan is fine. */
+bool worker_note_sent(struct worker_loan *loan, uint64_t bytes);
 
 /* From the borrower's thread: an upload is about to pin this root, or has `pinned` it.  The loan must
  * not move until it is returned. */
@@ -262,8 +269,9 @@ struct delivery_news { /* of a server that brings the blocks of a CID */
 	int64_t pause_us; /* for which a source has asked it to wait */
 };
 
-struct grant_question { /* zeroed but for the first three members */
+struct grant_question { /* zeroed but for the first four members */
 	uint32_t peer_no;
+	struct worker_loan *loan; /* is charged the grant; may be NULL or zeroed */
 	struct delivery_news news;
 	struct wakeup *answered; /* may be NULL */
 	uint64_t granted;        /* bytes that may be imported; 0: the delivery must stop */

@@ -22,7 +22,7 @@ static bool at(struct nodes *nodes, unsigned i, struct worker_node *out)
 }
 
 static struct node_link *open_link(struct nodes *nodes, uint32_t peer_no UNUSED,
-				   enum node_use use UNUSED)
+				   enum node_use use UNUSED, uint64_t upload_bytes UNUSED)
 {
 	struct late_nodes *late = CONTAINER_OF(nodes, struct late_nodes, base);
 

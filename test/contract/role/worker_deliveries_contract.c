@@ -106,6 +106,80 @@ static void a_delivery_stops_at_the_room_and_none_starts_beyond_it(void **state 
 	assert_int_equal(tell(r, 1, (struct delivery_news){ .asks = true }), 0);
 }
 
+static bool takes_upload(struct roles *r, struct worker_loan *loan, uint64_t mb)
+{
+	assert_true(worker_lend(r->worker, PEER, loan));
+	if (worker_charge_upload(loan, mb * MB))
+		return true;
+	worker_return(loan);
+	return false;
+}
+
+static void uploads_share_the_room_and_return_it(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+	struct worker_loan first, second;
+
+	assert_true(takes_upload(r, &first, 60));
+	assert_false(takes_upload(r, &second, 60));
+	assert_true(worker_note_sent(&first, 50 * MB));
+	assert_false(takes_upload(r, &second, 60));
+	worker_return(&first);
+	roles_run(r, US_PER_MIN); /* the node has had those blocks already */
+	assert_true(takes_upload(r, &second, 99));
+	worker_return(&second);
+}
+
+static void a_fetch_leaves_an_upload_its_room(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+	struct worker_loan loan;
+	struct ulid id;
+
+	assert_true(takes_upload(r, &loan, 60));
+	id = pin_large(r, 1, 70);
+	roles_run(r, 2 * US_PER_MIN);
+	assert_in_range(stored_bytes(r, 1), 38 * MB, 46 * MB);
+	worker_return(&loan);
+	roles_run(r, 2 * US_PER_MIN);
+	assert_int_equal(status(r, id), STATUS_PINNED);
+}
+
+static void an_upload_of_unknown_size_stops_when_the_node_is_overdrawn(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
+	struct worker_loan loan;
+
+	provide(r, 1, 90);
+	assert_true(worker_lend(r->worker, PEER, &loan) && worker_charge_upload(&loan, 1));
+	while (worker_note_sent(&loan, MB / 10) && stored_bytes(r, 1) < 90 * MB) {
+		assert_true(fake_kubo_import(r->fake, 0, roles_text(r, 1)));
+		work(r, 10 * US_PER_MS);
+	}
+	assert_in_range(stored_bytes(r, 1), 44 * MB, 46 * MB);
+	worker_return(&loan);
+}
+
+static void a_grant_is_charged_until_its_loan_ends(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+	struct worker_loan relay, upload;
+	struct grant_question question = { .peer_no = PEER,
+					   .loan = &relay,
+					   .news = { .cid = cid_of(r, 1), .asks = true } };
+
+	pin_unprovided(r, 1, 30);
+	assert_true(worker_lend(r->worker, PEER, &relay));
+	worker_ask_grant(r->worker, &question);
+	work(r, 10 * US_PER_MS);
+	worker_withdraw(r->worker, &question);
+	assert_true(question.granted > 2 * MB);
+	assert_false(takes_upload(r, &upload, 99));
+	worker_return(&relay);
+	assert_true(takes_upload(r, &upload, 99));
+	worker_return(&upload);
+}
+
 static void a_damaged_root_of_a_direct_pin_does_not_lift_the_room(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with_room(1, 40);
@@ -247,6 +321,10 @@ int main(void)
 		cmocka_unit_test(a_quota_stops_the_delivery_of_a_dag_to_a_direct_pin),
 		cmocka_unit_test(many_pins_over_a_quota_take_about_a_tenth_of_the_node),
 		cmocka_unit_test(a_delivery_stops_at_the_room_and_none_starts_beyond_it),
+		cmocka_unit_test(uploads_share_the_room_and_return_it),
+		cmocka_unit_test(a_fetch_leaves_an_upload_its_room),
+		cmocka_unit_test(an_upload_of_unknown_size_stops_when_the_node_is_overdrawn),
+		cmocka_unit_test(a_grant_is_charged_until_its_loan_ends),
 		cmocka_unit_test(a_damaged_root_of_a_direct_pin_does_not_lift_the_room),
 		cmocka_unit_test(a_delivery_stops_near_the_room_while_a_measurement_hangs),
 		cmocka_unit_test(no_quota_limits_the_return_of_lost_content),

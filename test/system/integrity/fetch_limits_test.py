@@ -1,9 +1,10 @@
 """Large and unfinished content on real Kubo (rule R20): limits, collections and placement.
 
-usage: fetch_limits_test.py [Remote]SmallDisks|[Remote]LargerDisks|[Remote]Collections|[Remote]Placement
+usage: fetch_limits_test.py [Remote]SmallDisks|[Remote]LargerDisks|[Remote]Collections|[Remote]Placement|[Remote]Uploads
 """
 
 import hashlib
+import http.client
 import json
 import os
 import pathlib
@@ -290,6 +291,37 @@ class Placement(OnKubo):
             self.assertNotIn(dead.id, str(self.get(pin["id"])["copies"]))
 
 
+class Uploads(OnKubo):
+    """One node with a StorageMax of 40 MB."""
+
+    count = 1
+
+    def setUp(self):
+        super().setUp()
+        (self.node,) = self.nodes
+        self.node.rpc("repo/gc")
+        self.node.configure("Datastore.StorageMax", "40MB")
+        self.node.kill()
+        self.node.boot()
+        self.p = self.serve(self.nodes, planner_keep_free="1MiB")
+
+    def announce(self, size, sent):
+        """An upload that has sent only a part of its body."""
+        connection = http.client.HTTPConnection("127.0.0.1", self.p.port, timeout=servers.PATIENCE)
+        self.addCleanup(connection.close)
+        body = form(os.urandom(size))
+        headers = {**FORM, "Authorization": f"Bearer {self.p.key}", "Content-Length": str(len(body))}
+        connection.request("POST", "/v1/add", body[:sent], headers)
+        return connection, body[sent:]
+
+    def test_a_second_upload_does_not_get_the_room_of_the_first(self):
+        first, rest = self.announce(30 * MB, 10 * MB)  # more than the sockets hold
+        second, _ = self.announce(30 * MB, 1000)
+        self.assertEqual(second.getresponse().status, 503)
+        first.send(rest)
+        self.assertEqual(first.getresponse().status // 100, 2)
+
+
 class RemoteLargerDisks(LargerDisks):
     remote = True
 
@@ -299,6 +331,10 @@ class RemoteSmallDisks(SmallDisks):
 
 
 class RemoteCollections(Collections):
+    remote = True
+
+
+class RemoteUploads(Uploads):
     remote = True
 
 

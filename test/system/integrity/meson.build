@@ -1,6 +1,6 @@
 # Lost, damaged and unfinished copies.
 system_tests += {
-  'fetch_limits': {'run': [files('fetch_limits_test.py'), 'Collections', 'Placement'], 'suites': ['once', 'more']},
+  'fetch_limits': {'run': [files('fetch_limits_test.py'), 'Collections', 'Placement', 'Uploads'], 'suites': ['once', 'more']},
   'fetch_limits_collection': {'run': [files('fetch_limits_test.py'),
     'Collections.test_a_failed_pin_keeps_its_blocks_until_a_collection_is_forced'],
     'suites': ['once']},
@@ -8,7 +8,7 @@ system_tests += {
     'suites': ['once', 'full']},
   'fetch_limits_larger_disks': {'run': [files('fetch_limits_test.py'), 'LargerDisks', 'RemoteLargerDisks'],
     'suites': ['once', 'full']},
-  'fetch_limits_remote': {'run': [files('fetch_limits_test.py'), 'RemoteCollections', 'RemotePlacement'],
+  'fetch_limits_remote': {'run': [files('fetch_limits_test.py'), 'RemoteCollections', 'RemotePlacement', 'RemoteUploads'],
     'suites': ['once', 'full']},
   'intact_checks': {'run': [files('intact_test.py'), 'Checks'], 'suites': ['once', 'full']},
   'intact_collection': {'run': [files('intact_test.py'), 'Collection'], 'suites': ['once', 'full']},
