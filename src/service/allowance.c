@@ -56,13 +56,22 @@ static bool read_quota(struct store *store, uint64_t default_quota, const struct
 	return read_predecessor(store, create, mem, &out->predecessor_bytes, err);
 }
 
-/* The root block of a direct pin is damaged, and the DAG is still on its first way.  A DAG keeps its size. */
-static bool had_only_root(const struct copy *copy)
+/* The root block of a direct pin is damaged, and the DAG was never there.  A DAG keeps its size. */
+static bool had_only_root(const struct copy *copy, bool was_direct)
 {
-	return copy_is_damaged(copy) && copy->size == 0 && copy->partial.state > PARTIAL_NONE;
+	return copy_is_damaged(copy) && copy->size == 0 &&
+	       (was_direct || copy->partial.state > PARTIAL_NONE);
 }
 
-static struct allowance allowance_of_copies(const struct cid_view *view)
+static bool has_direct_request(const struct request *requests, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (requests[i].create->mode == PIN_DIRECT)
+			return true;
+	return false;
+}
+
+static struct allowance allowance_of_copies(const struct cid_view *view, bool was_direct)
 {
 	bool was_complete = false, is_complete = false, was_large = false;
 
@@ -71,7 +80,7 @@ static struct allowance allowance_of_copies(const struct cid_view *view)
 		const struct copy_use use = copy_use(copy, copy_need(PIN_RECURSIVE, view->cid));
 		const uint64_t size = copy_measured_size(copy);
 
-		if (had_only_root(copy))
+		if (had_only_root(copy, was_direct))
 			continue;
 		was_complete |= use.had_content;
 		is_complete |= use.is_charged;
@@ -99,8 +108,8 @@ bool allowance_read(struct store *store, uint64_t default_quota, struct slice ci
 
 	if (!store_view(store, cid, mem, &view, err))
 		return false;
-	*out = allowance_of_copies(&view);
 	n = requests_fold(view.facts, view.n_facts, mem, &requests);
+	*out = allowance_of_copies(&view, has_direct_request(requests, n));
 	for (size_t i = 0; i < n && out->bytes < needed; i++) {
 		const struct fact *create = requests[i].create;
 		struct quota_use use;

@@ -70,6 +70,28 @@ static void a_damaged_root_of_a_direct_pin_does_not_lift_the_quota(void **state 
 	assert_int_equal(status(r, id), STATUS_FAILED);
 }
 
+static void nor_does_one_that_was_damaged_before_the_request(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_room(1, 100);
+	struct verify_order order = { .deep = true };
+	struct ulid id;
+
+	set_quota(r, 1);
+	provide(r, 1, 30);
+	roles_pin(r, "eve", 1, &(struct pin_ask){ .direct = true });
+	roles_run(r, US_PER_MIN);
+	fake_kubo_withdraw(r->fake, 0, roles_text(r, 1));
+	fake_kubo_damage(r->fake, 0, roles_text(r, 1), FAKE_MISSING);
+	assert_true(worker_order_verify(r->worker, PEER, &order));
+	roles_run(r, US_PER_MIN);
+	id = roles_pin(r, "ada", 1, NULL);
+	roles_run(r, US_PER_MIN);
+	provide(r, 1, 30);
+	roles_run(r, 30 * US_PER_MIN);
+	assert_in_range(stored_bytes(r, 1), 0, 12 * MB);
+	assert_int_equal(status(r, id), STATUS_FAILED);
+}
+
 static void the_predecessor_of_a_replacement_does_not_count(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with_room(1, 200);
@@ -246,6 +268,7 @@ int main(void)
 		cmocka_unit_test(the_quota_also_holds_where_kubo_reports_no_bytes),
 		cmocka_unit_test(the_largest_allowance_of_a_recursive_request_counts),
 		cmocka_unit_test(a_damaged_root_of_a_direct_pin_does_not_lift_the_quota),
+		cmocka_unit_test(nor_does_one_that_was_damaged_before_the_request),
 		cmocka_unit_test(the_predecessor_of_a_replacement_does_not_count),
 		cmocka_unit_test(a_repair_and_a_drain_ignore_the_quota),
 		cmocka_unit_test(content_that_fills_a_node_is_tried_only_where_it_may_fit),
