@@ -56,7 +56,8 @@ bool kubo_is_probe(const char *command)
 	for (size_t i = 0; i < ARRAY_LEN(fixed); i++)
 		if (strcmp(command, fixed[i]) == 0)
 			return true;
-	if (strcmp(command, PROBE_ID_COMMAND) == 0)
+	if (strcmp(command, PROBE_ID_COMMAND) == 0 ||
+	    strcmp(command, PROBE_BLOOM_FILTER_COMMAND) == 0)
 		return true;
 	if (!slice_ends_with(name, PROBE_NO_EFFECT))
 		return false;

@@ -39,6 +39,9 @@ enum kubo_probe {
 
 #define PROBE_HASH_ON_READ_COMMAND "config?arg=Datastore.HashOnRead"
 
+/* It is asked of the other nodes, in the check of a block store. */
+#define PROBE_BLOOM_FILTER_COMMAND "config?arg=Datastore.BloomFilterSize"
+
 /* It is sent on many connections, which a load balancer would give to different nodes. */
 #define PROBE_ID_COMMAND "id"
 #define PROBE_ID_CALLS   16

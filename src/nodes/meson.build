@@ -1,6 +1,6 @@
 nodes = declare_dependency(
   link_with: static_library('nodes', 'batch.c', 'checkup.c', 'client.c', 'gaps.c', 'idle.c', 'local.c', 'nodes.c',
-    'pool.c', 'sharers.c', 'slots.c', 'verdicts.c', 'visitors.c',
+    'pool.c', 'sharers.c', 'slots.c', 'twin_blocks.c', 'verdicts.c', 'visitors.c',
     include_directories: inc, dependencies: role),
   include_directories: inc, dependencies: role)
 

@@ -3,6 +3,7 @@
  *
  * A collection on one of them would delete the blocks of the others.  The node gets a new block, and the others are asked
  * for it offline.  A second block must confirm each hit.  role/worker/sharing.h does the same before each collection.
+ * A bloom filter hides such a block, so a node that has one is tested with twin_blocks.h.
  */
 #pragma once
 

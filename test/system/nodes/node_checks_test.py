@@ -155,6 +155,19 @@ class SharedBlocks(servers.Story):
         p.cli("node", "gc", self.first.id, "--wait")
         self.assertFalse(self.first.has(cid))
 
+    def test_bloom_filters_do_not_hide_it(self):
+        for node in self.nodes:
+            node.configure("Datastore.BloomFilterSize", 1048576)
+            node.restart()
+        p = self.serve()
+        p.cli("node", "check", code=None)
+        self.assertEqual([results(p, node)["block_store"]["result"] for node in self.nodes], ["ok", "ok"])
+        node_faults.share_blocks(self.first, self.second)
+        cid = self.second.add(b"of the second node")
+        until(lambda: all("block_store" in failed(p, node) for node in self.nodes), "both nodes are named")
+        self.assertIn("shares its block store with node 2", p.cli("node", "gc", self.first.id, code=1).stderr)
+        self.assertTrue(self.second.has(cid))
+
     def test_a_collection_finds_what_has_changed_since_the_last_check(self):
         p = self.serve()
         theirs, own = (pathlib.Path(node.tool.dir, f"node{node.n}", "blocks") for node in self.nodes)
