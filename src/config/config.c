@@ -585,11 +585,16 @@ static void inherit_webhook_networks(struct load *l)
 	c->webhooks.inherits_allow = c->origins.allow.n > 0;
 }
 
-/* Only the default is stretched while nothing happens. */
-static void note_default_poll(struct load *l)
+static bool has_default(const struct load *l, const char *option)
 {
-	l->out->config.planner.poll_is_default =
-		l->out->origins[find_row("planner.poll") - option_rows].source == FROM_DEFAULT;
+	return l->out->origins[find_row(option) - option_rows].source == FROM_DEFAULT;
+}
+
+/* Only the default poll is stretched while nothing happens, and only the default threshold spares nodes with other users. */
+static void note_defaults(struct load *l)
+{
+	l->out->config.planner.poll_is_default = has_default(l, "planner.poll");
+	l->out->config.worker.gc_percent_is_default = has_default(l, "worker.gc_percent");
 }
 
 static const char *file_of(const struct load *l, const char *option)
@@ -668,7 +673,7 @@ bool config_load(const struct config_input *in, struct arena *mem, struct config
 	inherit_webhook_networks(&l);
 	out->config.upload.lends_slots =
 		out->origins[find_row("upload.max_per_owner") - option_rows].source == FROM_DEFAULT;
-	note_default_poll(&l);
+	note_defaults(&l);
 	note_credential_files(&l);
 	check_together(&l);
 	warn_of_scylla(&l);

@@ -49,6 +49,7 @@ struct config_kubo { /* one node; the peer's number comes from its peer id */
 	const char *zone;    /* "" if none */
 	struct texts tags;
 	const char *gateway_url; /* NULL: as the node's configuration says */
+	bool is_found;           /* nobody has named it */
 };
 
 enum scylla_consistency { SCYLLA_QUORUM, SCYLLA_LOCAL_QUORUM, SCYLLA_ALL };
@@ -206,6 +207,7 @@ struct config {             /* durations in us, sizes in bytes; "" is a text tha
 		int64_t retry_min_us, retry_max_us, unpin_grace_us;
 		int64_t heartbeat_us, heartbeat_timeout_us, report_us, compare_us, journal_max;
 		int64_t claim_us, gc_percent, gc_pause_us;
+		bool gc_percent_is_default;
 		int adopted_pins;         /* enum adopted_pins */
 		const char *kubo_auth;    /* of nodes that name none; "" = none */
 		const char *kubo_ca_file; /* likewise */

@@ -682,9 +682,10 @@ const struct option_row option_rows[] = {
 		"wait for two intervals."),
 	INT("worker.journal_max", worker.journal_max, "100000", "16", "100000000",
 	    "Maximum pending pins and unpins per node kept in memory. The rest wait in the store."),
-	INT("worker.gc_percent", worker.gc_percent, "0", "0", "100",
-	    "Run garbage collection when a repository is this full, in percent; 0 means only on "
-	    "`node gc`."),
+	INT("worker.gc_percent", worker.gc_percent, "90", "0", "100",
+	    "Collect garbage when a node is this full, in percent; 0 turns automatic collection "
+	    "off. "
+	    "Unless you set it, only nodes that Pinfold has to itself are collected."),
 	DURATION("worker.gc_pause", worker.gc_pause_us, "6h", "1s", "30d",
 		 "Minimum time between two automatic garbage collections on a node."),
 	DURATION("scrub.interval", scrub.interval_us, "30d", "0s", "3650d",

@@ -263,8 +263,8 @@ static void note_leftover(const struct upload *u, const struct target *t)
 		left.removed = sent;
 	else
 		left.bytes = (int64_t)sent;
-	if (!leftovers_add(&(struct documents){ o->store, o->clock }, t->loan.peer_no, false, &left,
-			   1, &err))
+	if (!leftovers_add(&(struct documents){ o->store, o->clock }, t->loan.peer_no,
+			   (struct leftovers_news){ .changes = &left, .n = 1 }, &err))
 		log_err(LOG_WARN, &err, "cannot count what a failed upload has left");
 	leftovers_forget(o->leftovers);
 }

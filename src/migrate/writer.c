@@ -398,13 +398,17 @@ bool migrate_write(struct store *store, struct migrate_item *items, size_t n, st
 		   struct err *err)
 {
 	struct change *change = arena_new_of(mem, struct change);
-	bool has_parts = false;
+	bool has_parts = false, takes_pins = false;
 	uint64_t finished;
 
-	for (size_t i = 0; i < n; i++)
-		has_parts |=
-			migrate_needs_write(&items[i]) && cluster_pin_is_part(&items[i].in.pin);
+	for (size_t i = 0; i < n; i++) {
+		if (!migrate_needs_write(&items[i]))
+			continue;
+		has_parts |= cluster_pin_is_part(&items[i].in.pin);
+		takes_pins |= items[i].in.pin.migration.owned_names.n > 0;
+	}
 	if (!adoption_finished(store, &finished, err) ||
+	    (takes_pins && !adoption_begin(store, finished, err)) ||
 	    (has_parts && !shards_set_incomplete(store, true, err)))
 		return false;
 	for (struct migrate_item *item = items; item < items + n; item++) {

@@ -300,8 +300,7 @@ static struct node_result judge_own_gc(const struct judge *j)
 					     "%s collects garbage by itself, which deletes the "
 					     "blocks of running uploads and of lost pins.",
 					     j->peer),
-				"Restart Kubo without --enable-gc, and set worker.gc_percent "
-				"instead.");
+				"Restart Kubo without --enable-gc. Pinfold collects its garbage.");
 	return result(VERDICT_OK, NULL, NULL);
 }
 

@@ -129,6 +129,8 @@ PbNodeState *pb_of_node(const struct worker_node *node, struct arena *mem)
 	s->other_stores = arena_printf(mem, "%s", node->other_stores.text);
 	s->replaces = node->replaces;
 	s->unpinned_bytes = node->unpinned_bytes;
+	s->gc_due = node->gc_verdict.is_due;
+	s->gc_hold = node->gc_verdict.hold;
 	return s;
 }
 
@@ -173,6 +175,8 @@ struct worker_node pb_to_node(const PbNodeState *state)
 		.corrupt_blocks = state->corrupt_blocks & INT64_MAX,
 		.replaces = state->replaces,
 		.unpinned_bytes = state->unpinned_bytes,
+		.gc_verdict = { state->gc_due,
+				state->gc_hold < GC_HOLDS ? state->gc_hold : GC_UNHELD },
 	};
 
 	snprintf(node.peer_id, sizeof(node.peer_id), "%s", state->peer_id);

@@ -30,6 +30,7 @@ typedef Pinfold__V1__Allowance PbAllowance;
 typedef Pinfold__V1__ClaimToken PbClaimToken;
 typedef Pinfold__V1__ClaimSight PbClaimSight;
 typedef Pinfold__V1__ClaimAnswer PbClaimAnswer;
+typedef Pinfold__V1__Garbage PbGarbage;
 typedef Pinfold__V1__UnpinChecks PbUnpinChecks;
 typedef Pinfold__V1__UnpinCheck PbUnpinCheck;
 typedef Pinfold__V1__Witness PbWitness;

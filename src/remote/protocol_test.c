@@ -33,6 +33,7 @@ static void a_node_arrives_as_it_was_sent(void **state UNUSED)
 		.gc_at = 18,
 		.gc_collected = 19,
 		.gc_failed = true,
+		.gc_verdict = { true, GC_HOLD_FOREIGN },
 		.verification = { VERIFY_REPAIRING, 20, 21, 22, 23, 24, 25, 26 },
 	};
 	CLEANUP(arena_free) struct arena *mem = arena_new();
@@ -48,6 +49,8 @@ static void a_node_arrives_as_it_was_sent(void **state UNUSED)
 	SAME(failed);
 	SAME(lost);
 	SAME(foreign);
+	SAME(gc_verdict.is_due);
+	SAME(gc_verdict.hold);
 	SAME(compared_at);
 	SAME(free_bytes);
 	SAME(used_bytes);

@@ -41,6 +41,7 @@ static struct worker_policy worker_policy(const struct config *c)
 		.scrub_rate = c->scrub.rate,
 		.journal_max = (size_t)c->worker.journal_max,
 		.gc_permille = (unsigned)(10 * c->worker.gc_percent),
+		.gc_is_default = c->worker.gc_percent_is_default,
 		.gc_pause_us = c->worker.gc_pause_us,
 		.take_adopted = c->worker.adopted_pins == ADOPTED_TAKE,
 	};
@@ -90,6 +91,7 @@ struct worker_node_options *policies_nodes(const struct config *c, struct arena 
 				  .gateway_url = k->gateway_url },
 			.zone = slice_str(k->zone ? k->zone : ""),
 			.tags = { .at = tags, .n = k->tags.n },
+			.is_found = k->is_found,
 		};
 	}
 	return nodes;

@@ -695,6 +695,8 @@ static bool build(struct server *s, struct err *err)
 	s->events = events_new(&s->clock, &s->rand);
 	s->cluster = cluster_new(s->store, &s->clock, s->watch, instance(s));
 	cluster_set_default_quota(s->cluster, c->owner.quota_bytes);
+	cluster_set_gc(s->cluster,
+		       (struct gc_settings){ c->owner.keep_removed_us, c->planner.keep_free });
 	if (s->cluster_store)
 		cluster_look_elsewhere(s->cluster, cluster_store_look, s->cluster_store);
 	if ((!s->clustered && c->worker.embedded && !nodes_make_worker(s, err)) ||

@@ -4,6 +4,7 @@
 #include "service/number_setting.h"
 
 #define FINISHED SLICE_LIT("migration.finished")
+#define BEGUN    SLICE_LIT("migration.begun")
 
 bool adoption_finished(struct store *store, uint64_t *count, struct err *err)
 {
@@ -14,6 +15,28 @@ bool adoption_finished(struct store *store, uint64_t *count, struct err *err)
 		return false;
 	*count = setting.n;
 	return true;
+}
+
+bool adoption_migrations(struct store *store, struct migrations *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct number_setting begun;
+
+	if (!number_setting_read(store, BEGUN, mem, &begun, err))
+		return false;
+	out->begun = begun.n;
+	return adoption_finished(store, &out->finished, err);
+}
+
+bool adoption_begin(struct store *store, uint64_t finished, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct number_setting was;
+	bool done;
+
+	return number_setting_read(store, BEGUN, mem, &was, err) &&
+	       (was.n > finished ||
+		number_setting_swap(store, BEGUN, &was, finished + 1, &done, err));
 }
 
 /* Losing the compare-and-set means that a concurrent call has done the same. */

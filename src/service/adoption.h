@@ -17,6 +17,15 @@
 /* How often adoption_finish() has been called on this store. */
 bool adoption_finished(struct store *store, uint64_t *count, struct err *err) MUST_CHECK;
 
+struct migrations {
+	uint64_t begun, finished; /* one is under way while the first is greater */
+};
+
+bool adoption_migrations(struct store *store, struct migrations *out, struct err *err) MUST_CHECK;
+
+/* Notes that a migration takes Kubo pins over, after so many have been `finished`. */
+bool adoption_begin(struct store *store, uint64_t finished, struct err *err) MUST_CHECK;
+
 /* Finishes all migrations so far.  Durable when it returns. */
 bool adoption_finish(struct store *store, struct err *err) MUST_CHECK;
 

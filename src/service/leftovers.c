@@ -12,8 +12,9 @@
 #define BYTES_MAX  (INT64_C(1) << 46) /* of one owner on one node, so that no sum overflows */
 
 /* The fields of a node's document. */
-#define FAILED  "owners"
-#define REMOVED "removed"
+#define FAILED      "owners"
+#define REMOVED     "removed"
+#define UNPINNED_AT "unpinned_at"
 
 static struct doc_name name_of(struct slice peer_no)
 {
@@ -44,9 +45,8 @@ static void forget_smallest(json_t *owners)
 }
 
 struct addition {
-	bool collected;
-	const struct leftover *changes;
-	size_t n;
+	struct leftovers_news news;
+	int64_t now_us;
 };
 
 static json_t *owners_of(json_t *body, const char *field, bool collected)
@@ -73,28 +73,40 @@ static void add_bytes(json_t *owners, struct slice owner, int64_t change)
 static enum doc_step apply(void *ctx, struct doc_edit *edit)
 {
 	const struct addition *a = ctx;
-	json_t *failed = owners_of(edit->body, FAILED, a->collected);
-	json_t *removed = owners_of(edit->body, REMOVED, a->collected);
+	json_t *failed = owners_of(edit->body, FAILED, a->news.collected);
+	json_t *removed = owners_of(edit->body, REMOVED, a->news.collected);
+	bool has_bytes;
 
-	for (size_t i = 0; i < a->n; i++) {
-		const struct leftover *c = &a->changes[i];
+	for (size_t i = 0; i < a->news.n; i++) {
+		const struct leftover *c = &a->news.changes[i];
 
 		add_bytes(failed, c->owner, c->bytes);
 		add_bytes(removed, c->owner,
 			  c->removed < BYTES_MAX ? (int64_t)c->removed : BYTES_MAX);
 	}
-	if (json_object_size(failed) + json_object_size(removed) > 0)
+	has_bytes = json_object_size(failed) + json_object_size(removed) > 0;
+	if (a->news.collected)
+		json_object_del(edit->body, UNPINNED_AT);
+	if (a->news.unpinned ||
+	    (json_object_size(removed) > 0 && !json_object_get(edit->body, UNPINNED_AT)))
+		json_object_set_new(edit->body, UNPINNED_AT, json_integer(a->now_us));
+	if (has_bytes || json_object_get(edit->body, UNPINNED_AT))
 		return DOC_PUT;
 	return edit->exists ? DOC_DELETE : DOC_KEEP;
 }
 
-bool leftovers_add(const struct documents *docs, uint32_t peer_no, bool collected,
-		   const struct leftover *changes, size_t n, struct err *err)
+static struct doc_name name_of_peer(uint32_t peer_no, struct arena *mem)
+{
+	return name_of(slice_str(arena_printf(mem, "%" PRIu32, peer_no)));
+}
+
+bool leftovers_add(const struct documents *docs, uint32_t peer_no, struct leftovers_news news,
+		   struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 
-	return documents_edit(docs, name_of(slice_str(arena_printf(mem, "%" PRIu32, peer_no))),
-			      apply, &(struct addition){ collected, changes, n }, err);
+	return documents_edit(docs, name_of_peer(peer_no, mem), apply,
+			      &(struct addition){ news, clock_wall_us(docs->clock) }, err);
 }
 
 /* ---- reading ---- */
@@ -184,6 +196,23 @@ static uint64_t sum_of(json_t *owners, struct slice owner)
 		sum += (uint64_t)within(json_integer_value(json_object_iter_value(it)), 0,
 					BYTES_MAX);
 	return sum;
+}
+
+bool leftovers_read(const struct documents *docs, uint32_t peer_no, uint64_t *bytes,
+		    int64_t *unpinned_at, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	CLEANUP(json_decref) json_t *body = NULL;
+	uint64_t removed;
+
+	if (!documents_get(docs, name_of_peer(peer_no, mem), &body, err))
+		return false;
+	removed = sum_of(json_object_get(body, REMOVED), SLICE_LIT(""));
+	*bytes = removed + sum_of(json_object_get(body, FAILED), SLICE_LIT(""));
+	*unpinned_at = json_integer_value(json_object_get(body, UNPINNED_AT));
+	/* Removals that were stored without their time count from now. */
+	return removed == 0 || *unpinned_at > 0 ||
+	       leftovers_add(docs, peer_no, (struct leftovers_news){ 0 }, err);
 }
 
 static bool sum_field(struct leftovers *l, const char *field, struct slice owner, uint32_t peer_no,

@@ -14,9 +14,20 @@ struct leftover {
 	uint64_t removed; /* of copies that were unpinned because its pins ended */
 };
 
-/* Adds to the numbers of a node.  With `collected` they first start again from zero. */
-bool leftovers_add(const struct documents *docs, uint32_t peer_no, bool collected,
-		   const struct leftover *changes, size_t n, struct err *err) MUST_CHECK;
+struct leftovers_news {
+	bool collected; /* the numbers first start again from zero */
+	bool unpinned;  /* after that, the node has lost a pin */
+	const struct leftover *changes;
+	size_t n;
+};
+
+/* Adds to the numbers of a node. */
+bool leftovers_add(const struct documents *docs, uint32_t peer_no, struct leftovers_news news,
+		   struct err *err) MUST_CHECK;
+
+/* The bytes of all owners on a node, and the time of its last unpin since a collection; 0: none. */
+bool leftovers_read(const struct documents *docs, uint32_t peer_no, uint64_t *bytes,
+		    int64_t *unpinned_at, struct err *err) MUST_CHECK;
 
 /* The numbers of all nodes that are members, as they were a few seconds ago.  Any thread. */
 struct leftovers;

@@ -14,6 +14,8 @@ service = declare_dependency(
     'access/upload_links.c',
     'access/wallet.c',
     'adoption.c',
+    'gc_facts.c',
+    'gc_rules.c',
     'allowance.c',
     'audit/audit.c',
     'audit/chains.c',
@@ -110,7 +112,7 @@ service = declare_dependency(
     include_directories: inc, dependencies: service_needs),
   include_directories: inc, dependencies: service_needs)
 
-foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'claim_rules', 'forgotten', 'holds', 'instance', 'keys',
+foreach t : ['billing/balances', 'billing/pin_levels', 'billing/resumption', 'claim_rules', 'forgotten', 'gc_rules', 'holds', 'instance', 'keys',
   'job_reports', 'lost_server', 'node_checks', 'op_log', 'allowance', 'owners', 'peer_copies', 'peers', 'recovery', 'redundancy', 'removals']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]), suite: 'unit')

@@ -219,3 +219,14 @@ bool node_findings_dismiss(const struct documents *docs, uint32_t peer, struct n
 
 	return documents_edit(docs, name_of(key_of(peer, mem)), dismiss, &news, err);
 }
+
+struct slice other_store_unacknowledged(struct slice ids, const json_t *acknowledged)
+{
+	while (ids.len > 0) {
+		const struct slice id = slice_cut(&ids, ' ');
+
+		if (!json_object_getn(acknowledged, (const char *)id.ptr, id.len))
+			return id;
+	}
+	return SLICE_LIT("");
+}

@@ -132,3 +132,6 @@ static inline struct doc_name other_store_name(struct slice store_id)
 				  .scope = SLICE_LIT("all"),
 				  .key = store_id };
 }
+
+/* The first of these ids, each followed by a space, that is no key of those documents; empty: none.  Pure. */
+struct slice other_store_unacknowledged(struct slice ids, const json_t *acknowledged);

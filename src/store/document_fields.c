@@ -84,6 +84,7 @@ const struct field doc_audit_horizon_fields[] = {
 const struct field doc_leftovers_fields[] = {
 	{ "owners", "The bytes of failed fetches and uploads, by owner." },
 	{ "removed", "The bytes of removed pins, by owner." },
+	{ "unpinned_at", "When the node last unpinned anything, in microseconds." },
 	{ NULL },
 };
 

@@ -455,6 +455,7 @@ static enum exit_code import_into(struct import *m, struct invocation *in, const
 	if (!offline_open(path, OFFLINE_CREATE, &o, &err))
 		return open_failed(&o, &err, "Stop the server, import, and start it again.");
 	if (!adoption_finished(o.store, &m->owned_after, &err) ||
+	    (m->take && !adoption_begin(o.store, m->owned_after, &err)) ||
 	    !placement_open(&m->placement, in, o.store, &err))
 		return offline_failed(&err);
 	m->owned_after++;

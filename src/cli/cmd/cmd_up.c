@@ -41,6 +41,7 @@ static bool choose_kubo(struct invocation *in, struct config *config, struct err
 	config->kubo = arena_new_of(in->mem, struct config_kubo);
 	config->kubo[0] = config->added_kubo;
 	config->kubo[0].url = found.url;
+	config->kubo[0].is_found = true;
 	config->n_kubo = 1;
 	log_info("no Kubo node is configured; trying %s (%s). Start one with `ipfs daemon`, or "
 		 "pass --kubo URL",

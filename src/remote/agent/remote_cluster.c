@@ -162,6 +162,7 @@ static bool report(struct cluster *cluster, const struct peer_report *node, stru
 	request->wants_scrub = node->wants_scrub;
 	request->wants_peers = node->peers_mem != NULL;
 	request->collected = node->collected;
+	request->unpinned = node->unpinned;
 	request->leftovers = arena_new_array(mem, Pinfold__V1__Leftover *, node->n_leftovers);
 	request->n_leftovers = node->n_leftovers;
 	for (size_t i = 0; i < node->n_leftovers; i++) {
@@ -296,6 +297,28 @@ static bool holdings(struct cluster *cluster, uint32_t peer_no, uint16_t pb, uin
 					       h->size };
 	}
 	return true;
+}
+
+static bool gc_facts(struct cluster *cluster, uint32_t peer_no, struct slice other_stores,
+		     struct gc_store_facts *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	PbPeerQuery *query = peer_query(cluster, peer_no, SLICE_LIT(""), 0, mem);
+	const PbGarbage *reply;
+
+	query->other_stores = arena_printf(mem, "%.*s", SLICE_FMT(other_stores));
+	reply = CALL("GetGarbage", query, garbage);
+	if (reply)
+		*out = (struct gc_store_facts){ .garbage_bytes = reply->bytes,
+						.keep_free_bytes = reply->keep_free_bytes,
+						.has_expired = reply->expired,
+						.is_restoring = reply->restoring,
+						.has_other_store = reply->other_store,
+						.is_block_store_unknown =
+							reply->block_store_unknown,
+						.is_migrating = reply->migrating,
+						.has_migrated = reply->migrated };
+	return reply != NULL;
 }
 
 static bool judge_claim(struct cluster *cluster, uint32_t peer_no, const struct claim_sight *sight,
@@ -442,6 +465,7 @@ struct cluster *remote_cluster_over(struct cluster_transport transport, struct c
 		.allowance = allowance,
 		.owns_pin = owns_pin,
 		.judge_claim = judge_claim,
+		.gc_facts = gc_facts,
 		.check_unpins = check_unpins,
 	};
 	struct remote_cluster *c = xmalloc(sizeof(*c));

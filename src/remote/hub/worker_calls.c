@@ -209,6 +209,7 @@ static bool read_blocks_report(struct worker_call *call, const PbNodeReport *in,
 	report->leftovers = leftovers;
 	report->n_leftovers = in->n_leftovers;
 	report->collected = in->collected;
+	report->unpinned = in->unpinned;
 	report->wants_scrub = in->wants_scrub;
 	report->scrub = *in->scrub ? scrub : NULL;
 	return !report->scrub || scrub_state_parse(slice_str(in->scrub), scrub, err);
@@ -367,6 +368,26 @@ static bool call_holdings(struct worker_call *call, struct err *err)
 	return reply_with(call, &out->base);
 }
 
+static bool call_garbage(struct worker_call *call, struct err *err)
+{
+	PbGarbage *out = PB_NEW(garbage, call->mem);
+	const PbPeerQuery *in = call->request;
+	struct gc_store_facts facts;
+
+	if (!check_peer(call, in->peer, in->claim, PEER_USE_SERVE, err) ||
+	    !cluster_gc_facts(call->cluster, in->peer, slice_str(in->other_stores), &facts, err))
+		return false;
+	out->bytes = facts.garbage_bytes;
+	out->keep_free_bytes = facts.keep_free_bytes;
+	out->expired = facts.has_expired;
+	out->restoring = facts.is_restoring;
+	out->other_store = facts.has_other_store;
+	out->block_store_unknown = facts.is_block_store_unknown;
+	out->migrating = facts.is_migrating;
+	out->migrated = facts.has_migrated;
+	return reply_with(call, &out->base);
+}
+
 static bool read_sight(const PbClaimSight *in, struct claim_sight *out, struct err *err)
 {
 	struct claim_token token = { .counter = 1,
@@ -496,6 +517,7 @@ const struct worker_method worker_methods[WORKER_METHODS] = {
 	{ "CheckUnpins", PB_TYPE(unpin_checks), call_check_unpins },
 	{ "GetAllowance", PB_TYPE(peer_query), call_allowance },
 	{ "JudgeClaim", PB_TYPE(claim_sight), call_judge_claim },
+	{ "GetGarbage", PB_TYPE(peer_query), call_garbage },
 };
 
 const struct worker_method *worker_method(const char *name)

@@ -33,7 +33,7 @@ struct worker_method {
 	bool (*handler)(struct worker_call *call, struct err *err);
 };
 
-#define WORKER_METHODS 14
+#define WORKER_METHODS 15
 extern const struct worker_method worker_methods[WORKER_METHODS];
 
 /* The method of that name, which must exist. */

@@ -11,7 +11,6 @@
 #include "service/node_checks.h"
 #include "service/refusals.h"
 
-#define GARBAGE_MIN  (UINT64_C(4) << 20)
 #define DRAIN_SAMPLE 200 /* copies of a draining node */
 
 struct subject check_node_subject(const struct peer_row *node, struct arena *mem)
@@ -180,21 +179,38 @@ static void add_if_missing_pins(struct check_step *step, const struct peer_row *
 			 "");
 }
 
+static struct gc_verdict gc_verdict_of(const struct check_step *step, const struct peer_row *row)
+{
+	struct worker_node node;
+
+	return nodes_get(step->options->nodes, row->peer_no, &node) ? node.gc_verdict
+								    : (struct gc_verdict){ 0 };
+}
+
 static bool add_if_collectable(struct check_step *step, const struct peer_row *node, bool full,
 			       struct err *err)
 {
+	const struct gc_verdict gc = gc_verdict_of(step, node);
+	const bool waits = gc.is_due && gc.hold != GC_UNHELD;
 	struct garbage garbage;
 	const char *detail;
 
 	if (!garbage_estimate(step->options->leftovers, step->options->nodes, node, step->mem,
 			      &garbage, err))
 		return false;
-	if (garbage.bytes < GARBAGE_MIN || (!full && garbage.bytes < node->used_bytes / 10))
+	if (!waits &&
+	    (garbage.bytes < GARBAGE_MIN_BYTES || (!full && garbage.bytes < node->used_bytes / 10)))
 		return true;
-	detail = arena_printf(step->mem, "about %" PRIu64 " MiB", garbage.bytes >> 20);
+	detail = garbage.bytes >> 20
+			 ? arena_printf(step->mem, "about %" PRIu64 " MiB", garbage.bytes >> 20)
+			 : "less than 1 MiB";
 	if (garbage.owner.len > 0)
 		detail = arena_printf(step->mem, "%s, most of it from owner %.*s", detail,
 				      SLICE_FMT(garbage.owner));
+	if (gc.hold != GC_UNHELD)
+		detail =
+			arena_printf(step->mem, "%s; it is not collected automatically, because %s",
+				     detail, gc_hold_text(gc.hold));
 	add_node(step, ATTENTION_NODES_COLLECTABLE, node, detail, collection_warning(step, node));
 	return true;
 }
@@ -265,11 +281,9 @@ bool check_nodes(struct check_step *step, struct err *err UNUSED)
 static void add_if_shared(struct check_step *step, const struct peer_row *row, struct slice ids,
 			  const json_t *acknowledged)
 {
-	while (ids.len > 0) {
-		const struct slice id = slice_cut(&ids, ' ');
+	const struct slice id = other_store_unacknowledged(ids, acknowledged);
 
-		if (json_object_getn(acknowledged, (const char *)id.ptr, id.len))
-			continue;
+	if (id.len > 0)
 		add_node(step, ATTENTION_NODES_SHARED, row,
 			 arena_printf(step->mem, "it has pins of store %.*s", SLICE_FMT(id)),
 			 arena_printf(step->mem,
@@ -278,8 +292,6 @@ static void add_if_shared(struct check_step *step, const struct peer_row *row, s
 				      "installation, and run `pinfold node verify %" PRIu32
 				      " --acknowledge %.*s`.",
 				      row->peer_no, SLICE_FMT(id)));
-		return;
-	}
 }
 
 bool check_other_stores(struct check_step *step, struct err *err)

@@ -27,6 +27,7 @@ struct coordinator {
 	cluster_look *look; /* NULL: nothing is known elsewhere */
 	void *look_ctx;
 	uint64_t default_quota;
+	struct gc_settings gc;
 };
 
 static struct coordinator *downcast(struct cluster *cluster)
@@ -85,9 +86,11 @@ static bool update_documents(struct coordinator *c, const struct peer_report *re
 	return (!report->wants_scrub ||
 		scrub_state_load(&docs, report->peer_no, &reply->scrub, err)) &&
 	       (!report->scrub || scrub_state_save(&docs, report->peer_no, report->scrub, err)) &&
-	       ((!report->collected && report->n_leftovers == 0) ||
-		leftovers_add(&docs, report->peer_no, report->collected, report->leftovers,
-			      report->n_leftovers, err));
+	       ((!report->collected && !report->unpinned && report->n_leftovers == 0) ||
+		leftovers_add(&docs, report->peer_no,
+			      (struct leftovers_news){ report->collected, report->unpinned,
+						       report->leftovers, report->n_leftovers },
+			      err));
 }
 
 /* A peer that was removed, or whose worker went, may have been up to the last: its row says so for
@@ -415,6 +418,20 @@ static bool local_owns_pin(struct cluster *base, struct slice cid, struct slice 
 	return true;
 }
 
+void cluster_set_gc(struct cluster *cluster, struct gc_settings settings)
+{
+	downcast(cluster)->gc = settings;
+}
+
+static bool local_gc_facts(struct cluster *base, uint32_t peer_no, struct slice other_stores,
+			   struct gc_store_facts *out, struct err *err)
+{
+	const struct coordinator *c = downcast(base);
+
+	return gc_facts_read(&(struct documents){ .store = c->store, .clock = c->clock }, c->gc,
+			     peer_no, other_stores, out, err);
+}
+
 static bool local_judge_claim(struct cluster *base, uint32_t peer_no,
 			      const struct claim_sight *sight, struct claim_answer *out,
 			      struct err *err)
@@ -722,6 +739,7 @@ struct cluster *cluster_new(struct store *store, struct clock *clock, struct pee
 		.allowance = local_allowance,
 		.owns_pin = local_owns_pin,
 		.judge_claim = local_judge_claim,
+		.gc_facts = local_gc_facts,
 		.check_unpins = local_check_unpins,
 	};
 	struct coordinator *c = xcalloc(1, sizeof(*c));
@@ -731,6 +749,7 @@ struct cluster *cluster_new(struct store *store, struct clock *clock, struct pee
 				   .clock = clock,
 				   .watch = watch,
 				   .peers = peer_cache_new(store, clock, watch),
-				   .instance = instance };
+				   .instance = instance,
+				   .gc.keep_removed_us = INT64_MAX };
 	return &c->base;
 }

@@ -14,6 +14,7 @@
 #include "bus/bus.h"
 #include "service/allowance.h"
 #include "service/claim_rules.h"
+#include "service/gc_facts.h"
 #include "service/leftovers.h"
 #include "service/node_checks.h"
 #include "service/peers.h"
@@ -37,6 +38,9 @@ void cluster_look_elsewhere(struct cluster *cluster, cluster_look *look, void *c
 /* Sets the quota of owners who have none of their own; 0: none. */
 void cluster_set_default_quota(struct cluster *cluster, uint64_t bytes);
 
+/* Until this is called, no removal ever becomes old enough for a collection. */
+void cluster_set_gc(struct cluster *cluster, struct gc_settings settings);
+
 /* The number of the peer, which only a restore can change. */
 bool cluster_join(struct cluster *cluster, struct slice peer_id, uint32_t *peer_no,
 		  struct err *err) MUST_CHECK;
@@ -57,6 +61,7 @@ struct peer_report { /* the worker's half of a peer's row */
 	const struct scrub_state *scrub; /* NULL: it has not changed */
 	bool wants_scrub;                /* the reply is to have the stored one */
 	bool collected; /* a garbage collection has succeeded since the last report */
+	bool unpinned;  /* it has removed a pin since then, or since the last report */
 	const struct leftover *leftovers; /* since then, or since the last report */
 	size_t n_leftovers;
 	struct arena *peers_mem; /* not NULL: the reply is to list the other peers, in this arena */
@@ -124,6 +129,10 @@ bool cluster_deny_changes(struct cluster *cluster, uint64_t *n, struct err *err)
 /* Whether a migration took ownership of the Kubo pins of `cid` that are called `name`. */
 bool cluster_owns_pin(struct cluster *cluster, struct slice cid, struct slice peer_id,
 		      struct slice name, bool *owned, struct err *err) MUST_CHECK;
+
+/* gc_facts_read(). */
+bool cluster_gc_facts(struct cluster *cluster, uint32_t peer_no, struct slice other_stores,
+		      struct gc_store_facts *out, struct err *err) MUST_CHECK;
 
 /* node_claims_judge(). */
 bool cluster_judge_claim(struct cluster *cluster, uint32_t peer_no, const struct claim_sight *sight,

@@ -79,6 +79,12 @@ bool cluster_owns_pin(struct cluster *cluster, struct slice cid, struct slice pe
 	return cluster->ops->owns_pin(cluster, cid, peer_id, name, owned, err);
 }
 
+bool cluster_gc_facts(struct cluster *cluster, uint32_t peer_no, struct slice other_stores,
+		      struct gc_store_facts *out, struct err *err)
+{
+	return cluster->ops->gc_facts(cluster, peer_no, other_stores, out, err);
+}
+
 bool cluster_judge_claim(struct cluster *cluster, uint32_t peer_no, const struct claim_sight *sight,
 			 struct claim_answer *out, struct err *err)
 {

@@ -30,6 +30,8 @@ struct cluster_ops {
 			  uint64_t needed, struct allowance *out, struct err *err);
 	bool (*owns_pin)(struct cluster *cluster, struct slice cid, struct slice peer_id,
 			 struct slice name, bool *owned, struct err *err);
+	bool (*gc_facts)(struct cluster *cluster, uint32_t peer_no, struct slice other_stores,
+			 struct gc_store_facts *out, struct err *err);
 	bool (*judge_claim)(struct cluster *cluster, uint32_t peer_no,
 			    const struct claim_sight *sight, struct claim_answer *out,
 			    struct err *err);

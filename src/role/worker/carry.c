@@ -308,6 +308,7 @@ bool node_done(struct node *node, struct task *t, const struct kubo_done *done, 
 	t->op = 0;
 	if (t->step == TASK_FETCHING)
 		limits_advance(node, t, done->progress);
+	node->auto_gc.has_unpinned |= done->kind == KUBO_PIN_RM;
 	if (t->step == TASK_HOLDING)
 		holders_note(&node->holders, slice_str(node->worker->store_id));
 	if (t->step == TASK_JUDGING_WALK && !node_trouble(done->outcome) &&

@@ -47,19 +47,8 @@ static bool ordered(struct node *node)
 		return false;
 	w->gc_peer = 0;
 	node->gc.force = w->gc_force;
+	node->gc.is_unasked = false;
 	return true;
-}
-
-/* The operator's threshold is reached, and it is not long ago that nothing was found. */
-static bool due(const struct node *node)
-{
-	const struct worker_policy *policy = &node->worker->policy;
-
-	return policy->gc_permille > 0 && node->capacity_bytes > 0 &&
-	       node->used_bytes / 1000 > node->capacity_bytes / 1000 * policy->gc_permille / 1000 &&
-	       clock_wall_us(node->worker->options.clock) - node->gc.ended_at >
-		       policy->gc_pause_us &&
-	       !any_running(node->worker);
 }
 
 static bool has_unprotected_fetch(const struct node *node)
@@ -81,15 +70,17 @@ static bool has_resuming_fetch(const struct node *node)
 	return false;
 }
 
-static bool should_begin(struct node *node)
+static bool should_begin(struct node *node, int64_t *due_us)
 {
 	if (ordered(node))
 		return true;
 	node->gc.force = false;
-	if (!node->gc.is_postponed)
-		return due(node) && !has_resuming_fetch(node);
-	return node->gc.until <= node_mono_us(node) && !has_unprotected_fetch(node) &&
-	       !any_running(node->worker);
+	if (any_running(node->worker))
+		return false;
+	if (node->gc.is_postponed)
+		return node->gc.until <= node_mono_us(node) && !has_unprotected_fetch(node);
+	node->gc.is_unasked = true;
+	return !has_resuming_fetch(node) && auto_gc_is_due(node, due_us);
 }
 
 static bool postpone(struct node *node, struct err *err)
@@ -201,6 +192,14 @@ static void give_up(struct node *node, const char *why)
 	end(node, arena_printf(node->worker->mem, "it was skipped: %s", why));
 }
 
+/* The inventory check has found a foreign pin, say, or a new removal can still be undone. */
+static void call_off(struct node *node)
+{
+	log_info("garbage collection on node %u is no longer due", node->peer_no);
+	node->gc.phase = GC_NONE;
+	protect_reset(node);
+}
+
 /* The part of a collection in which nothing is held up yet. */
 static void step_comparing(struct node *node, int64_t *due_us)
 {
@@ -280,6 +279,10 @@ static bool step_draining(struct node *node, int64_t *due_us, struct err *err)
 		wait_for_claim(node);
 	if (claim != CLAIM_GRANTED)
 		return true;
+	if (node->gc.is_unasked && node->gc.runs == 0 && !auto_gc_is_still_due(node)) {
+		call_off(node);
+		return true;
+	}
 	assert_counts(node);
 	assert(node->counts.untried == 0);
 	node->gc.phase = GC_RUNNING;
@@ -305,8 +308,9 @@ bool gc_step(struct node *node, int64_t *due_us, struct err *err)
 	if (node->state != NODE_UP)
 		return true;
 	/* A loss that turns up during the drain cannot be fetched, so the collection begins again. */
-	if (node->gc.phase == GC_DRAINING ? node->counts.untried > 0
-					  : node->gc.phase == GC_NONE && should_begin(node)) {
+	if (node->gc.phase == GC_DRAINING
+		    ? node->counts.untried > 0
+		    : node->gc.phase == GC_NONE && should_begin(node, due_us)) {
 		assert_counts(node);
 		compare_first(node);
 		sooner(due_us, node_mono_us(node)); /* this step's comparison has been */

@@ -50,6 +50,7 @@ static void forget_numbers(struct node *node)
 	node->foreign = node->surplus = node->lost = node->gc.collected = 0;
 	node->logged_lost = node->verify_lost = 0;
 	node->other_stores.text[0] = node->gc.error[0] = '\0';
+	node->auto_gc = (struct auto_gc){ 0 };
 }
 
 /* Leaves all work of a node: what runs is broken off and nobody waits for its end. */
@@ -375,6 +376,7 @@ bool node_tell_health(struct node *node, int64_t now, struct err *err)
 		.scrub = node->scrub.loaded && node->scrub.changed ? &node->scrub.state : NULL,
 		.wants_scrub = !node->scrub.loaded,
 		.collected = node->collected,
+		.unpinned = node->auto_gc.has_unpinned,
 		.leftovers = node->leftovers,
 		.n_leftovers = node->n_leftovers,
 		.peers_mem =

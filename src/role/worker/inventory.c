@@ -61,7 +61,8 @@ struct inventory {
 	bool for_shrink; /* it began early, because the repository has shrunk */
 	bool for_gc;     /* it began when a collection waited for it */
 	uint64_t foreign, surplus;
-	size_t n_holders; /* of ours; they are among the `n` */
+	size_t n_holders;             /* of ours; they are among the `n` */
+	uint64_t adopted, empty_dirs; /* among the foreign pins */
 	struct store_ids seen_stores,
 		other_stores; /* the second lacks those that were migrated into this store */
 	uint64_t held_bytes;  /* of the rows; blocks that copies share count for each */
@@ -141,12 +142,23 @@ static bool is_listed(const struct inventory *inv, struct slice cid)
 	return has_hash(inv, first_of(inv, h), h);
 }
 
+/* `ipfs init` pins it. */
+static bool is_empty_dir(struct slice cid)
+{
+	return slice_ends_with(
+		cid, "\x12\x20\x59\x94\x84\x39\x06\x5f\x29\x61\x9e\xf4\x12\x80\xcb\xb9\x32"
+		     "\xbe\x52\xc5\x6d\x99\xc5\x96\x6b\x65\xe0\x11\x12\x39\xf0\x98\xbb\xef");
+}
+
 static void mark_held(struct inventory *inv, struct slice cid)
 {
 	uint32_t h = hash(inv, cid);
 
-	for (size_t i = first_of(inv, h); has_hash(inv, i, h); i++)
+	for (size_t i = first_of(inv, h); has_hash(inv, i, h); i++) {
+		inv->adopted +=
+			!(inv->seen[i] & UNDER_OUR_NAME) && !is_held(inv, i) && !is_empty_dir(cid);
 		inv->held[i / 8] |= (uint8_t)(1 << i % 8);
+	}
 }
 
 static bool is_suspect(const struct inventory *inv, struct slice cid)
@@ -453,6 +465,7 @@ static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *
 		note_pin(inv, &cid, ours);
 	if (first && !ours)
 		note_other_store(node, &cid, pin->name);
+	inv->empty_dirs += first && !ours && is_empty_dir(cid_slice(&cid));
 	if (inv->phase == LISTING_DIRECT)
 		note_direct_pin(node, &cid, ours);
 	if (first || !ours || !is_suspect(inv, cid_slice(&cid)))
@@ -474,10 +487,12 @@ static void conclude(struct node *node)
 	const struct inventory *inv = node->inventory;
 
 	node->foreign = inv->foreign;
+	node->auto_gc.adopted_pins = inv->adopted;
+	node->auto_gc.foreign_pins = inv->foreign - inv->empty_dirs - inv->adopted;
 	node->other_stores = inv->other_stores;
 	node->surplus = inv->surplus;
-	node->unpinned_bytes = inv->foreign + inv->surplus == 0 && !inv->has_unmeasured &&
-					       node->n_calls == 0 &&
+	node->unpinned_bytes = inv->foreign - inv->empty_dirs + inv->surplus == 0 &&
+					       !inv->has_unmeasured && node->n_calls == 0 &&
 					       node->used_bytes > inv->held_bytes
 				       ? node->used_bytes - inv->held_bytes
 				       : 0;

@@ -15,6 +15,7 @@
 
 #include "base/locked.h"
 #include "base/map.h"
+#include "role/worker/auto_gc.h"
 #include "role/worker/claim.h"
 #include "role/worker/direct_pins.h"
 #include "role/worker/faults.h"
@@ -58,6 +59,7 @@ struct node_collection { /* garbage collection: see gc.c */
 	uint64_t heard_bytes;
 	int64_t last_run_us; /* that the last successful one took */
 	bool force;          /* unfinished content is not protected */
+	bool is_unasked;     /* no operator has ordered it */
 	bool is_postponed; /* for a fetch that cannot be protected; its phase is GC_NONE meanwhile */
 	unsigned runs;     /* of repo/gc in this collection that have succeeded */
 	uint64_t removed;  /* blocks, by those runs */
@@ -204,6 +206,7 @@ struct node {
 	struct protection protection;
 	struct sharing sharing;
 	struct node_collection gc;
+	struct auto_gc auto_gc;
 	struct task_counts counts;
 
 	uint64_t pinned, unpinned, failed, lost, repaired;

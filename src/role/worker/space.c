@@ -140,7 +140,7 @@ void space_clear_leftovers(struct node *node)
 		heap_text_free(node->leftovers[i].owner);
 	xfree(TAKE(node->leftovers));
 	node->n_leftovers = 0;
-	node->collected = false;
+	node->collected = node->auto_gc.has_unpinned = false;
 }
 
 void space_collected(struct node *node)
@@ -149,6 +149,7 @@ void space_collected(struct node *node)
 	space_clear_leftovers(node);
 	node->collected = node->news = true;
 	node->unpinned_bytes = 0;
+	node->auto_gc.verdict.is_due = false;
 	if (node->disk_full)
 		node->probed_at = 0;
 }

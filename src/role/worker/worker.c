@@ -104,6 +104,7 @@ static struct worker_node_options keep_options(struct arena *mem,
 					       const struct worker_node_options *o)
 {
 	return (struct worker_node_options){
+		.is_found = o->is_found,
 		.kubo = { .url = keep_text(mem, o->kubo.url),
 			  .auth = o->kubo.auth,
 			  .secret = keep_text(mem, o->kubo.secret),
@@ -343,6 +344,7 @@ static void show(struct worker *w)
 			.gc = node->gc.phase,
 			.gc_at = node->gc.ended_at,
 			.gc_collected = node->gc.collected,
+			.gc_verdict = node->auto_gc.verdict,
 			.gc_failed = node->gc.failed,
 			.gc_postponed = node->gc.is_postponed,
 			.verification = node->verification,

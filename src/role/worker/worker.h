@@ -76,6 +76,7 @@ struct worker_policy {
 	int64_t resync_us;    /* between two reads of a node's open copies; 0: only after a loss */
 	size_t journal_max;   /* tasks of one node in memory; the rest waits in the store */
 	unsigned gc_permille; /* collect when so much of a repository is used; 0 = never */
+	bool gc_is_default;   /* see service/gc_rules.h */
 	int64_t gc_pause_us;  /* between two collections of one node by that rule */
 	bool take_adopted;    /* remove pins of others when they are no longer wanted */
 	const struct ip_net *origin_nets; /* private nets that tenants' origins may lie in */
@@ -88,6 +89,7 @@ struct worker_node_options {
 	struct kubo_node kubo;
 	struct slice zone;
 	struct slice_list tags;
+	bool is_found; /* no operator has named it */
 };
 
 struct worker_options {
@@ -185,6 +187,7 @@ struct worker_node { /* a copy, for status pages and metrics */
 	bool gc_failed;        /* it failed or was abandoned */
 	char gc_error[JOB_REASON_MAX + 1]; /* why */
 	bool gc_postponed;                 /* the next one waits for a fetch */
+	struct gc_verdict gc_verdict;      /* the last one on an automatic collection */
 	struct verification verification;
 	struct scrub_counts scrubbed; /* since the start */
 	uint64_t corrupt_blocks;      /* ever found */

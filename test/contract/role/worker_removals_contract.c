@@ -490,6 +490,61 @@ static void without_a_threshold_a_full_node_does_not_collect(void **state UNUSED
 	assert_in_range(fake_kubo_n_pins(r->fake, 0), 10, 19); /* some found no room */
 }
 
+/* ---- the default ---- */
+
+#define KEEP_REMOVED_US (5 * US_PER_H)
+
+static struct roles *start_with_default_gc(void)
+{
+	struct roles *r = start(&(struct roles_options){ .nodes = 1, .claim_us = US_PER_MIN });
+
+	fake_kubo_fetch(r->fake, 0, NULL, US_PER_MS);
+	r->worker->policy.gc_permille = 900;
+	r->worker->policy.gc_is_default = true;
+	r->worker->policy.gc_pause_us = US_PER_H;
+	cluster_set_gc(r->cluster, (struct gc_settings){ .keep_removed_us = KEEP_REMOVED_US });
+	return r;
+}
+
+static void pin_and_remove(struct roles *r, unsigned n)
+{
+	const struct ulid id = roles_pin(r, "ada", n, NULL);
+
+	roles_run(r, US_PER_MIN);
+	roles_unpin(r, "ada", id);
+	roles_run(r, US_PER_MIN);
+}
+
+static void a_node_is_collected_once_when_no_removal_can_be_undone(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_default_gc();
+
+	fake_kubo_put_pin(r->fake, 0, "QmUNLLsPACCz1vLxQVkXqqLX5R1X345qqfHbsf67hvA3Nn",
+			  KUBO_RECURSIVE, "");
+	pin_and_remove(r, 1);
+	run_and_count_collections(r, KEEP_REMOVED_US - US_PER_H, 0);
+	pin_and_remove(r, 2);
+	run_and_count_collections(r, KEEP_REMOVED_US - 5 * US_PER_MIN, 0);
+	run_and_count_collections(r, 20 * US_PER_MIN, 1);
+	assert_false(fake_kubo_has(r->fake, 0, roles_text(r, 1)));
+	run_and_count_collections(r, KEEP_REMOVED_US + US_PER_H, 1);
+}
+
+static void a_foreign_pin_that_only_its_own_check_finds_calls_it_off(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_default_gc();
+	struct worker_node node;
+
+	pin_and_remove(r, 1);
+	run_and_count_collections(r, KEEP_REMOVED_US - 5 * US_PER_MIN, 0);
+	r->worker->nodes[0]->compare_at = INT64_MAX;
+	fake_kubo_put_pin(r->fake, 0, roles_text(r, 2), KUBO_RECURSIVE, "mine");
+	run_and_count_collections(r, US_PER_H, 0);
+	assert_true(worker_node_of(r->worker, PEER, &node));
+	assert_true(node.gc_verdict.is_due && node.gc_verdict.hold == GC_HOLD_FOREIGN &&
+		    !node.gc_failed);
+}
+
 /* ---- pins that users made themselves ------------------------------------------------------ */
 
 /* Pins what a user has pinned already, for two owners, and ends one request after the other. */
@@ -772,6 +827,8 @@ int main(void)
 		cmocka_unit_test(a_bad_row_keeps_no_other_from_going),
 		cmocka_unit_test(a_node_collects_when_more_of_it_is_used_than_the_threshold),
 		cmocka_unit_test(without_a_threshold_a_full_node_does_not_collect),
+		cmocka_unit_test(a_node_is_collected_once_when_no_removal_can_be_undone),
+		cmocka_unit_test(a_foreign_pin_that_only_its_own_check_finds_calls_it_off),
 		cmocka_unit_test(an_adopted_pin_outlives_the_last_request),
 		cmocka_unit_test(a_pin_that_may_be_taken_goes_with_the_last_request),
 		cmocka_unit_test(what_is_asked_for_anew_never_waits_for_an_older_failure),

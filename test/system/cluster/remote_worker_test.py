@@ -224,6 +224,8 @@ class FakeNodes(servers.Story):
             [{}] * 4,
         )
         self.assertEqual(int(call("GetAllowance", peer=no, cid=binary, needed_bytes=1 << 30)["bytes"]), (1 << 64) - 1)
+        self.assertEqual(call("JudgeClaim", peer=no, listed=True)["verdict"], 1)
+        self.assertNotIn("expired", call("GetGarbage", peer=no))
         self.assertNotIn("verdict", call("CheckUnpins", peer=no, checks=[{"cid": binary}])["checks"][0])
 
         report = {
