@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import contextlib
-import json
 import os
 
 import servers
@@ -191,7 +190,7 @@ class WithoutNats(Cluster):
         self.addCleanup(up.kill)
         up.start(wait=False)
         servers.stays(lambda: not up.is_ready(), "it does not serve", 3)
-        self.assertIn("cluster", json.dumps(up.tail()))
+        until(lambda: "cluster" in up.tail(), "it says why")
 
 
 if __name__ == "__main__":
