@@ -358,7 +358,6 @@ static enum copy_holding probed_holding(const struct task *t)
 	return is_raw(t) ? holding_of_mode(t->copy.mode) : HOLDS_ROOT;
 }
 
-/* `add --wait` orders a check of an uploaded copy that shows none. */
 static enum copy_check settled_check(const struct task *t)
 {
 	if (!t->copy.desired)
