@@ -218,7 +218,7 @@ class Gauges(Probe):
         text = self.it.p.ask("GET", "/metrics").body.decode()
         gauges = {name: float(value) for name, value in re.findall(r"^(cluster_pin_\S+) (\S+)$", text, re.M)}
         pins = [self.it.node.rpc("pin/ls", type=mode, names="true").json["Keys"] for mode in ("recursive", "direct")]
-        held = sum(pin.get("Name", "").startswith("pinfold/") for keys in pins for pin in keys.values())
+        held = sum(bool(re.fullmatch(r"pinfold/\w+", pin.get("Name", ""))) for keys in pins for pin in keys.values())
         return {"uncounted copies": held - gauges['cluster_pin_actual'],
                 "surplus": gauges['cluster_pin_drifted{reason="surplus"}'], "stale": gauges["cluster_pin_count_stale"]}
 

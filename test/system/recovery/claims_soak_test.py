@@ -4,6 +4,7 @@ Each start of Pinfold has a new host name, as in a container.  SOAK_MINUTES shor
 """
 
 import collections
+import contextlib
 import os
 import random
 import re
@@ -12,7 +13,7 @@ import time
 import servers
 from clusters import COPIES, Faults, RealWriter
 from distributed import Worker, paused, replication
-from servers import say
+from servers import say, until
 
 SECONDS = 60 * float(os.environ.get("SOAK_MINUTES", "60"))
 INTERVAL = {"worker_claim_interval": "5s"}  # so that several tokens lie between most faults
@@ -35,6 +36,16 @@ class Embedded(Faults):
         self.addCleanup(worker.kill)
         return worker.start()
 
+    def start_again(self, target):
+        """As a service manager does, because a server exits if its database times out during its start."""
+
+        def has_started():
+            with contextlib.suppress(AssertionError):
+                return target.start()
+            return False
+
+        until(has_started, "it has started")
+
     def harm_pinfold(self):
         target = random.choice(self.members + self.workers)
         fault = random.choice(["stop", "kill", "freeze"])
@@ -44,7 +55,7 @@ class Embedded(Faults):
         else:
             getattr(target, fault)()
             time.sleep(random.choice([0, 0, 15]))
-            target.start()
+            self.start_again(target)
         return f"{fault} {type(target).__name__}"
 
     def harm_node(self):
