@@ -297,6 +297,16 @@ void node_tell_all(struct node *node, enum task_event_kind kind)
 		task_tell(node, t, (struct task_event){ .kind = kind });
 }
 
+/* Another worker of the node may have pinned it since this one's last inventory check. */
+static bool may_have_holder(const struct node *node, const struct task *t,
+			    const struct kubo_done *done)
+{
+	if (t->step != TASK_PROBING)
+		return t->step == TASK_HOLDING;
+	return t->copy.adopted || (done->outcome == KUBO_OK &&
+				   !pin_name_is_ours(node->worker->pin_name, done->pin.name));
+}
+
 bool node_done(struct node *node, struct task *t, const struct kubo_done *done, struct err *err)
 {
 	const int64_t *paused_until = map_get(&node->worker->paused_owners, t->order.owner);
@@ -309,7 +319,7 @@ bool node_done(struct node *node, struct task *t, const struct kubo_done *done, 
 	if (t->step == TASK_FETCHING)
 		limits_advance(node, t, done->progress);
 	node->auto_gc.has_unpinned |= done->kind == KUBO_PIN_RM;
-	if (t->step == TASK_HOLDING)
+	if (may_have_holder(node, t, done))
 		holders_note(&node->holders, slice_str(node->worker->store_id));
 	if (t->step == TASK_JUDGING_WALK && !node_trouble(done->outcome) &&
 	    !hash_trust_done(node, done, err))

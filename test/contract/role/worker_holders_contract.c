@@ -79,6 +79,17 @@ static void content_outlives_the_users_pin_and_is_freed_with_the_request(void **
 	}
 }
 
+static void a_standby_removes_a_holder_that_it_has_never_listed(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with(1);
+	const struct ulid id = adopt(r, 1);
+
+	r->worker->nodes[0]->holders = (struct holders){ 0 };
+	roles_unpin(r, "ada", id);
+	roles_run(r, US_PER_MIN);
+	assert_false(has_holder(r, 1));
+}
+
 static void a_settled_copy_gets_its_holder_without_a_report(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with(1);
@@ -175,6 +186,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_holder_comes_before_the_report_and_goes_with_the_request),
 		cmocka_unit_test(content_outlives_the_users_pin_and_is_freed_with_the_request),
+		cmocka_unit_test(a_standby_removes_a_holder_that_it_has_never_listed),
 		cmocka_unit_test(a_settled_copy_gets_its_holder_without_a_report),
 		cmocka_unit_test(own_pins_direct_requests_and_take_need_none),
 		cmocka_unit_test(it_goes_when_only_a_direct_request_remains),
