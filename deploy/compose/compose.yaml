@@ -21,7 +21,6 @@ services:
     build: {context: ../.., dockerfile: Containerfile}
     environment:
       PINFOLD_KUBO: http://kubo:5001
-      PINFOLD_WORKER_GC_PERCENT: "90"
       PINFOLD_GATEWAY_LISTEN: 0.0.0.0:9488
       PINFOLD_GATEWAY_PUBLIC_URL: ${GATEWAY_URL:-http://127.0.0.1:9488}
     ports: ["127.0.0.1:9480:9480", "127.0.0.1:9488:9488"]

@@ -75,7 +75,6 @@ services:
       PINFOLD_WORKER_SERVERS: http://server:9480
       PINFOLD_WORKER_KEY_FILE: /var/lib/pinfold/key
       PINFOLD_KUBO: http://kubo:5001
-      PINFOLD_WORKER_GC_PERCENT: "90"
     volumes: ["worker-key:/var/lib/pinfold:ro"]
     networks: [default, kubo]
     healthcheck: {disable: true} # a worker has no listener
