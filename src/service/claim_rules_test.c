@@ -126,6 +126,33 @@ static void tokens_that_were_taken_over_are_known(void **state UNUSED)
 	assert_int_equal(answer.verdict, CLAIM_HELD);
 }
 
+static void an_image_from_before_a_takeover_knows_its_own_future(void **state UNUSED)
+{
+	const struct holds holds = { .epoch = UINT64_C(1800000000000000) };
+	struct claim_record record = usual_record(), image = record;
+	struct claim_sight sight = listing_of((struct claim_token){ .counter = 40 }, 0);
+	struct claim_answer answer;
+
+	assert_true(claim_judge(&sight, &holds, &record, &answer));
+	sight = listing_of(answer.next, 3 * INTERVAL);
+	assert_false(claim_judge(&sight, &holds, &image, &answer));
+	assert_int_equal(answer.verdict, CLAIM_FORKED);
+}
+
+static void a_rival_that_was_seen_running_gets_time_to_restart(void **state UNUSED)
+{
+	struct claim_sight sight =
+		listing_of((struct claim_token){ .counter = 40 }, 3 * INTERVAL - 1);
+	struct claim_record record = usual_record();
+	const struct holds holds = { .epoch = 7 };
+	struct claim_answer answer;
+
+	sight.first_counter = 38;
+	assert_false(claim_judge(&sight, &holds, &record, &answer));
+	sight.still_us++;
+	assert_true(claim_judge(&sight, &holds, &record, &answer));
+}
+
 static void a_second_worker_of_the_store_need_not_wait_for_ever(void **state UNUSED)
 {
 	struct claim_sight sight = listing_of(token(11, 1), 0);
@@ -145,6 +172,8 @@ int main(void)
 		cmocka_unit_test(restore_mode_issues_no_token),
 		cmocka_unit_test(only_a_holder_may_judge_without_a_listing),
 		cmocka_unit_test(tokens_that_were_taken_over_are_known),
+		cmocka_unit_test(an_image_from_before_a_takeover_knows_its_own_future),
+		cmocka_unit_test(a_rival_that_was_seen_running_gets_time_to_restart),
 		cmocka_unit_test(a_second_worker_of_the_store_need_not_wait_for_ever),
 	};
 

@@ -10,6 +10,8 @@ struct judgement {
 	struct holds holds;
 	struct claim_answer answer;
 	bool has_changed, is_damaged;
+	bool is_new;   /* the store has no record of the node */
+	bool inherits; /* its tokens count as issued */
 	struct arena *mem;
 	struct err *err;
 };
@@ -23,6 +25,9 @@ static enum doc_step judge(void *ctx, struct doc_edit *edit)
 	j->is_damaged = !fields_read(&context, claim_record_fields, edit->body, &record, j->err);
 	if (j->is_damaged)
 		return DOC_KEEP;
+	j->is_new = !edit->exists;
+	if (j->is_new && j->inherits)
+		record.issued = j->sight->tokens;
 	j->has_changed = claim_judge(j->sight, &j->holds, &record, &j->answer);
 	if (!j->has_changed)
 		return DOC_KEEP;
@@ -30,17 +35,49 @@ static enum doc_step judge(void *ctx, struct doc_edit *edit)
 	return DOC_PUT;
 }
 
+static struct doc_name name_of(uint32_t peer_no, struct arena *mem)
+{
+	return (struct doc_name){ .kind = DOCUMENT_CLAIM,
+				  .scope = slice_str(arena_printf(mem, "%" PRIu32, peer_no)),
+				  .key = SLICE_LIT("claim") };
+}
+
+/* A repository keeps its claim when it gets a new peer ID.  That is assumed if the token stands still, and if the store has
+ * claimed other nodes, which would show a rollback. */
+static bool may_inherit(const struct documents *docs, const struct judgement *j, bool *out,
+			struct err *err)
+{
+	struct peer_row *peers;
+	size_t n;
+
+	*out = false;
+	if (j->answer.verdict != CLAIM_FORKED || !j->is_new ||
+	    j->sight->tokens.at[0].counter != j->sight->first_counter)
+		return true;
+	if (!store_peers(docs->store, j->mem, &peers, &n, err))
+		return false;
+	for (size_t i = 0; i < n && !*out; i++) {
+		CLEANUP(json_decref) json_t *body = NULL;
+
+		if (!documents_get(docs, name_of(peers[i].peer_no, j->mem), &body, err))
+			return false;
+		*out = body != NULL;
+	}
+	return true;
+}
+
 bool node_claims_judge(const struct documents *docs, uint32_t peer_no,
 		       const struct claim_sight *sight, struct claim_answer *out, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	const struct doc_name name = { .kind = DOCUMENT_CLAIM,
-				       .scope = slice_str(arena_printf(mem, "%" PRIu32, peer_no)),
-				       .key = SLICE_LIT("claim") };
+	const struct doc_name name = name_of(peer_no, mem);
 	struct judgement j = { .sight = sight, .mem = mem, .err = err };
 
 	if (!recovery_read(docs, mem, &j.holds, err) ||
-	    !documents_edit(docs, name, judge, &j, err) || j.is_damaged)
+	    !documents_edit(docs, name, judge, &j, err) || j.is_damaged ||
+	    !may_inherit(docs, &j, &j.inherits, err))
+		return false;
+	if (j.inherits && (!documents_edit(docs, name, judge, &j, err) || j.is_damaged))
 		return false;
 	*out = j.answer;
 	if (j.answer.verdict != CLAIM_FORKED)

@@ -127,6 +127,9 @@ static void take_verdict(struct node *node, const struct claim_answer *answer)
 	c->verdict = answer->verdict;
 	c->is_contested = is_contested;
 	c->has_written &= c->verdict == CLAIM_HELD;
+	if (c->verdict == CLAIM_RESTORING &&
+	    c->seen.n > 0) /* only what follows the resume counts */
+		c->first_counter = c->seen.at[0].counter;
 	if (is_contested)
 		jobs_fail(node->worker->jobs, job_of(node), CONTESTED);
 	else
@@ -246,6 +249,8 @@ static bool after_pinning(struct node *node, const struct kubo_done *done, struc
 	c->has_written |= is_answered;
 	if (done->outcome != KUBO_OK) {
 		space_see(node, done->outcome);
+		if (done->outcome == KUBO_TIMED_OUT)
+			log_warn("node %u has not taken its next claim in time", node->peer_no);
 		end_round(node, !c->has_written);
 		return true;
 	}

@@ -118,6 +118,16 @@ class Claims(servers.Story):
         self.assertEqual(len(self.claims(p)), 1)
         self.assertEqual(p.cli("drift", "--foreign", "--node", "1", "--json").stdout.count(" claim"), 0)
 
+    def test_a_new_peer_id_on_the_same_repository_is_no_fork(self):
+        (kubo,) = Kubos(self.dir / "rotated", 1).nodes
+        p = Pinfold(self.dir / "rotated", [kubo.url])
+        self.addCleanup(p.start().settle().kill)
+        kubo.kill()
+        kubo.ipfs("key", "rotate", "--oldkey", "old")
+        kubo.boot()
+        until(lambda: len(p.peers()) == 2, "it is a new node")
+        stays(lambda: not is_restoring(p), "no restore mode starts", 4)
+
     def test_the_claim_of_another_store_is_named(self):
         service, trial = self.server("service").start().settle(), self.server("trial").start()
         until(lambda: "nodes_shared" in service.cli("status", "--json", code=None).stdout, "the node is shared")
