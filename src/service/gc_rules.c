@@ -20,19 +20,19 @@ const char *gc_hold_text(enum gc_hold hold)
 	return texts[hold];
 }
 
-bool gc_passes_threshold(const struct gc_node_facts *node)
+static bool passes_threshold(const struct gc_node_facts *node)
 {
 	return node->permille > 0 && node->capacity_bytes > 0 &&
 	       node->used_bytes / 1000 > node->capacity_bytes / 1000 * node->permille / 1000;
 }
 
 /* A small node stops taking copies before it reaches the threshold. */
-static bool is_nearly_full(const struct gc_node_facts *node, const struct gc_store_facts *store)
+bool gc_is_nearly_full(const struct gc_node_facts *node, uint64_t keep_free_bytes)
 {
-	if (node->is_disk_full || gc_passes_threshold(node))
+	if (node->is_disk_full || passes_threshold(node))
 		return true;
-	return node->capacity_bytes > store->keep_free_bytes &&
-	       node->used_bytes + RESERVE_USUAL > node->capacity_bytes - store->keep_free_bytes;
+	return node->capacity_bytes > keep_free_bytes &&
+	       node->used_bytes + RESERVE_USUAL > node->capacity_bytes - keep_free_bytes;
 }
 
 static bool is_filled_by_garbage(const struct gc_node_facts *node,
@@ -41,7 +41,7 @@ static bool is_filled_by_garbage(const struct gc_node_facts *node,
 	const uint64_t bytes = store->garbage_bytes > node->unpinned_bytes ? store->garbage_bytes
 									   : node->unpinned_bytes;
 
-	return is_nearly_full(node, store) && bytes >= GARBAGE_MIN_BYTES &&
+	return gc_is_nearly_full(node, store->keep_free_bytes) && bytes >= GARBAGE_MIN_BYTES &&
 	       bytes >= node->used_bytes / 100;
 }
 
@@ -72,7 +72,7 @@ static enum gc_hold hold_of_default(const struct gc_node_facts *node,
 
 struct gc_verdict gc_judge(const struct gc_node_facts *node, const struct gc_store_facts *store)
 {
-	const bool is_asked_for = !node->is_default && gc_passes_threshold(node);
+	const bool is_asked_for = !node->is_default && passes_threshold(node);
 	const bool has_expired = store->has_expired && !node->has_new_unpins;
 	struct gc_verdict verdict = {
 		.is_due = is_asked_for || has_expired || is_filled_by_garbage(node, store),

@@ -55,8 +55,8 @@ struct gc_verdict {
 	enum gc_hold hold;
 };
 
-/* Whether the used bytes have passed the threshold. */
-bool gc_passes_threshold(const struct gc_node_facts *node);
+/* Whether the node has passed the threshold, or takes no more copies. */
+bool gc_is_nearly_full(const struct gc_node_facts *node, uint64_t keep_free_bytes);
 
 /* A collection runs if it is due and nothing holds it. */
 struct gc_verdict gc_judge(const struct gc_node_facts *node, const struct gc_store_facts *store);

@@ -4,7 +4,7 @@
 #include "role/worker/node.h"
 
 #define ASK_US      (10 * US_PER_MIN)
-#define ASK_FULL_US US_PER_MIN
+#define ASK_SOON_US US_PER_MIN
 
 static struct gc_node_facts facts_of(const struct node *node)
 {
@@ -23,11 +23,6 @@ static struct gc_node_facts facts_of(const struct node *node)
 				       .has_new_unpins = node->auto_gc.has_unpinned };
 }
 
-static bool is_full(const struct gc_node_facts *facts)
-{
-	return facts->is_disk_full || gc_passes_threshold(facts);
-}
-
 bool auto_gc_is_still_due(struct node *node)
 {
 	const struct gc_node_facts facts = facts_of(node);
@@ -36,8 +31,8 @@ bool auto_gc_is_still_due(struct node *node)
 	struct gc_store_facts stored;
 	struct err err;
 
-	a->was_full = is_full(&facts);
-	a->ask_at = node_mono_us(node) + (a->was_full ? ASK_FULL_US : ASK_US);
+	a->was_full = gc_is_nearly_full(&facts, a->keep_free_bytes);
+	a->ask_at = node_mono_us(node) + (a->was_full ? ASK_SOON_US : ASK_US);
 	if (pause_us > 0)
 		sooner(&a->ask_at, node_mono_us(node) + pause_us);
 	if (!cluster_gc_facts(node->worker->options.cluster, node->peer_no,
@@ -45,14 +40,19 @@ bool auto_gc_is_still_due(struct node *node)
 		log_err(LOG_DEBUG, &err, "cannot learn whether a garbage collection is due");
 		return false;
 	}
+	a->keep_free_bytes = stored.keep_free_bytes;
 	a->verdict = gc_judge(&facts, &stored);
+	if (a->verdict.hold == GC_HOLD_BLOCK_STORE ||
+	    a->verdict.hold == GC_HOLD_RESTORE) /* these soon pass */
+		sooner(&a->ask_at, node_mono_us(node) + ASK_SOON_US);
 	return a->verdict.is_due && a->verdict.hold == GC_UNHELD;
 }
 
 bool auto_gc_is_due(struct node *node, int64_t *due_us)
 {
 	const struct gc_node_facts facts = facts_of(node);
-	const bool has_filled = is_full(&facts) && !node->auto_gc.was_full;
+	const bool has_filled =
+		gc_is_nearly_full(&facts, node->auto_gc.keep_free_bytes) && !node->auto_gc.was_full;
 
 	if (node->compared_at == 0 ||
 	    node_wall_us(node) - node->gc.ended_at <= node->worker->policy.gc_pause_us)

@@ -9,6 +9,7 @@ struct auto_gc {
 	struct gc_verdict verdict;
 	int64_t ask_at;                      /* mono */
 	bool was_full;                       /* at the last question */
+	uint64_t keep_free_bytes;            /* of the last answer */
 	uint64_t foreign_pins, adopted_pins; /* by the last inventory check */
 	bool has_unpinned;                   /* since the last report or collection */
 };

@@ -45,6 +45,11 @@ class Garbage(OnKubo):
         self.remove_upload(18 * MB)
         until(lambda: used(self.node) < 2 * MB, "it is collected")
 
+    def test_so_it_does_at_once_when_the_node_takes_no_more_copies(self):
+        self.serve(planner_keep_free="9975MB")
+        self.remove_upload(12 * MB)
+        until(lambda: used(self.node) < 2 * MB, "it is collected")
+
     def test_a_foreign_pin_and_an_unfinished_migration_hold_it(self):
         self.node.add(b"of the user")
         self.serve(worker=SOON, owner_keep_removed="1s")
