@@ -241,6 +241,24 @@ bool sharers_find(const struct batch_options *batch, const struct peer_row *cons
 	return true;
 }
 
+bool sharers_are_unchecked(const struct documents *docs, bool *out, struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	size_t n, n_peers, n_members = 0, n_checked = 0;
+	struct node_findings *all;
+	struct peer_row *peers;
+
+	if (!store_peers(docs->store, mem, &peers, &n_peers, err) ||
+	    !node_findings_list(docs, mem, &all, &n, err))
+		return false;
+	for (size_t i = 0; i < n_peers; i++)
+		n_members += peers[i].wish != PEER_FORGOTTEN;
+	for (size_t i = 0; i < n; i++)
+		n_checked += all[i].checked_at > 0;
+	*out = n_members > 1 && n_checked < n_members;
+	return true;
+}
+
 bool sharers_refuse_collection(const struct documents *docs, uint32_t peer, struct arena *mem,
 			       const char **refusal, struct err *err)
 {

@@ -10,6 +10,9 @@
 #include "nodes/batch.h"
 #include "service/node_checks.h"
 
+/* Whether a node has joined that no check has compared with the others yet. */
+bool sharers_are_unchecked(const struct documents *docs, bool *out, struct err *err) MUST_CHECK;
+
 /* Sets *refusal to a sentence if the stored findings forbid a garbage collection on the node, and else to NULL.  Every
  * order of a collection asks this first. */
 bool sharers_refuse_collection(const struct documents *docs, uint32_t peer, struct arena *mem,

@@ -166,6 +166,23 @@ static bool update(const struct documents *docs, const json_t *listed, struct ch
 	return !body || documents_edit(docs, name_of(key), apply, &change, err);
 }
 
+/* A comparison ignores a sharer that has no document, as it does one that was removed. */
+static bool introduce_sharers(const struct documents *docs, const json_t *listed,
+			      const struct sharers *sharers, struct arena *mem, struct err *err)
+{
+	CLEANUP(json_decref) json_t *empty = json_object();
+	bool created;
+
+	for (size_t i = 0; i < sharers->n; i++) {
+		const char *key = key_of(sharers->peers[i], mem);
+
+		if (!json_object_get(listed, key) &&
+		    !documents_create(docs, name_of(key), empty, 0, &created, err))
+			return false;
+	}
+	return true;
+}
+
 bool node_findings_save(const struct documents *docs, const struct node_findings *findings,
 			struct err *err)
 {
@@ -176,6 +193,7 @@ bool node_findings_save(const struct documents *docs, const struct node_findings
 	json_t *body;
 
 	if (!documents_list(docs, name_of(""), NODES_MAX, &listed, err) ||
+	    !introduce_sharers(docs, listed, &findings->sharers, mem, err) ||
 	    !update(docs, listed, change, err))
 		return false;
 	for (size_t i = 0; i < findings->n_gaps; i++) {

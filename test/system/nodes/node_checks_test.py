@@ -168,6 +168,18 @@ class SharedBlocks(servers.Story):
         self.assertIn("shares its block store with node 2", p.cli("node", "gc", self.first.id, code=1).stderr)
         self.assertTrue(self.second.has(cid))
 
+    def test_nor_from_a_collection_that_comes_before_the_first_check(self):
+        for node in self.nodes:
+            node.configure("Datastore.BloomFilterSize", 1048576)
+        node_faults.share_blocks(self.first, self.second)
+        cid = self.second.add(b"of the second node")
+        self.first.restart()
+        p = servers.Pinfold(self.home, [node.url for node in self.nodes]).start()
+        self.addCleanup(p.stop)
+        p.await_nodes(2)
+        self.assertIn("shares its block store", p.cli("node", "gc", self.first.id, "--wait", code=1).stderr)
+        self.assertTrue(self.second.has(cid))
+
     def test_a_collection_finds_what_has_changed_since_the_last_check(self):
         p = self.serve()
         theirs, own = (pathlib.Path(node.tool.dir, f"node{node.n}", "blocks") for node in self.nodes)

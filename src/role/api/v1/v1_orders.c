@@ -70,6 +70,19 @@ bool v1_unbind_peer(struct call *c, struct err *err)
 	return reply_empty(c, 204);
 }
 
+/* The collection's own test misses a shared block store behind bloom filters. */
+static bool check_if_unchecked(const struct api_options *o, uint32_t peer_no, struct err *err)
+{
+	const struct checkup checkup = { .nodes = o->nodes,
+					 .docs = { .store = o->store, .clock = o->clock },
+					 .policy = o->checkup };
+	enum checkup_outcome outcome;
+	bool is_unchecked;
+
+	return sharers_are_unchecked(&checkup.docs, &is_unchecked, err) &&
+	       (!is_unchecked || checkup_run(&checkup, peer_no, CHECKUP_ALL, &outcome, err));
+}
+
 bool v1_gc_peer(struct call *c, struct err *err)
 {
 	const struct api_options *o = &c->api->options;
@@ -85,7 +98,8 @@ bool v1_gc_peer(struct call *c, struct err *err)
 		return true;
 	if (!o->nodes)
 		return reply_error(c, API_UNAVAILABLE, "this server does not manage Kubo nodes");
-	if (!sharers_refuse_collection(&(struct documents){ .store = o->store, .clock = o->clock },
+	if (!check_if_unchecked(o, row->peer_no, err) ||
+	    !sharers_refuse_collection(&(struct documents){ .store = o->store, .clock = o->clock },
 				       row->peer_no, c->mem, &refusal, err))
 		return false;
 	if (refusal)
