@@ -712,7 +712,7 @@ static void log_guarded(struct replanner *r, bool restored)
 	if (!replan_role_claim_log(r->options.role))
 		return;
 	if (restored)
-		log_warn("the store was restored from a backup, so no copy is unpinned until you "
+		log_warn("the store is in restore mode, so no copy is unpinned until you "
 			 "run "
 			 "`pinfold resume`; `pinfold drift --held-back` lists those that wait");
 	else

@@ -82,7 +82,8 @@ static void print_overdue(const struct waits *w)
 static void print_waits(struct arena *mem, const json_t *status, const struct waits *w)
 {
 	if (w->restored)
-		printf("The store was restored from a backup at %s.\n"
+		printf("The store was restored from a backup, rolled back or copied; that was "
+		       "noticed at %s.\n"
 		       "  Unpinning, expiry and the deletion of old records will start again.\n",
 		       w->restored);
 	if (json_object_get(status, "closed"))
