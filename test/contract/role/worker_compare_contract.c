@@ -199,7 +199,8 @@ static void a_comparison_reads_pages_of_rows_and_not_a_row_for_each_pin(void **s
 {
 	enum { PINS = 400 };
 	CLEANUP(roles_free)
-	struct roles *r = start(&(struct roles_options){ .nodes = 1, .compare_us = US_PER_MIN });
+	struct roles *r = start(&(struct roles_options){
+		.nodes = 1, .compare_us = US_PER_MIN, .claim_us = US_PER_MIN });
 	uint64_t before;
 
 	for (unsigned i = 1; i <= PINS; i++)
