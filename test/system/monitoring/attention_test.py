@@ -703,8 +703,8 @@ class Offsite(WithOffsite):
     def offsite_other_writer(self):
         p = self.with_offsite()
         p.cli("offsite", "sync")
-        mark = next(key for key in self.place.keys() if "writer" in key)
-        self.place.write(mark, b'{"epoch":7,"serial":1,"host":"rehearsal"}')
+        group = next(key for key in self.place.keys() if "/writer/" in key).rpartition("/")[0]
+        self.place.write(f"{group}/{99:019}-{7:016x}.json", b'{"epoch":7,"serial":99,"host":"rehearsal"}')
         p.cli("offsite", "sync", code=1)
         yield "runs on rehearsal"
         p.cli("offsite", "sync", "--take-over")
