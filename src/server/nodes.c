@@ -1,5 +1,7 @@
 /* This process's own worker, and the nodes that the API reaches. */
+#include "http_client/transport.h"
 #include "kubo/kubo_curl.h"
+#include "model/origin_filter.h"
 #include "nodes/local.h"
 #include "remote/hub/remote_nodes.h"
 #include "server/added_nodes.h"
@@ -107,6 +109,8 @@ static bool add_peer(void *ctx, struct slice url, struct arena *mem, struct slic
 	struct server *s = ctx;
 	const struct worker_node_options node = { .kubo = added_node(s, url, mem) };
 
+	if (node.kubo.secret && !transport_check_secret_url(node.kubo.url, err))
+		return err_set(err, ERR_INVALID, "refusing to call the node: " PLAIN_HTTP_REFUSAL);
 	if (!added_node_ask(&s->clock, &node.kubo, s->config->worker.heartbeat_timeout_us,
 			    !s->policies.worker.take_adopted, mem, peer_id, err) ||
 	    !clone_refuse(&(struct documents){ .store = s->store, .clock = &s->clock }, s->nodes,

@@ -13,6 +13,7 @@
 #include "cli/offline.h"
 #include "cli/service_manager.h"
 #include "config/find_kubo.h"
+#include "http_client/transport.h"
 #include "server/runtime/server_file.h"
 #include "server/runtime/stop_signal.h"
 #include "server/server.h"
@@ -34,6 +35,10 @@ static bool choose_kubo(struct invocation *in, struct config *config, struct err
 {
 	struct found_kubo found;
 
+	for (size_t i = 0; i < config->n_kubo; i++)
+		if (config->kubo[i].secret && !transport_check_secret_url(config->kubo[i].url, err))
+			return err_wrap(err, "refusing to call the Kubo node %s",
+					config->kubo[i].url);
 	if (config->n_kubo > 0)
 		return true;
 	if (!find_kubo(getenv("IPFS_PATH"), getenv("HOME"), in->mem, &found, err))

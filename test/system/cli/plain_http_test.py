@@ -86,6 +86,12 @@ class PlainHttp(servers.Story):
             said = self.run_it("migrate", source, self.url(PUBLIC), "--token-file", str(self.dir / "token"), code=2)
             self.assertIn(REFUSAL, said)
 
+    def test_a_server_keeps_the_password_of_its_node(self):
+        up = "up", "--data", str(self.dir / "refusing"), "--kubo", self.url(PUBLIC)
+        said = self.run_it(*up, code=1, PINFOLD_WORKER_KUBO_AUTH="basic:ada:sesame")
+        self.assertIn(REFUSAL, said)
+        self.assertNotIn("sesame", said)
+
     def test_tls_reaches_a_public_address(self):
         cert, key = servers.self_signed(self.dir, san=f"IP:{PUBLIC}")
         p = self.serve("tls", tls_cert_file=str(cert), tls_key_file=str(key))
