@@ -321,6 +321,10 @@ bool node_done(struct node *node, struct task *t, const struct kubo_done *done, 
 	node->auto_gc.has_unpinned |= done->kind == KUBO_PIN_RM;
 	if (may_have_holder(node, t, done))
 		holders_note(&node->holders, slice_str(node->worker->store_id));
+	/* A run that deletes corrupt blocks can still take one that a repair has just read intact. */
+	if (t->step == TASK_REPAIRING && task_is_damaged(t) && node->dropping &&
+	    done->outcome == KUBO_OK)
+		event = EVENT(RETRY_AT, .at_us = node_soon_us(node));
 	if (t->step == TASK_JUDGING_WALK && !node_trouble(done->outcome) &&
 	    !hash_trust_done(node, done, err))
 		return task_defer(node, t, err);
