@@ -412,6 +412,17 @@ static void note_other_store(struct node *node, const struct cid *cid, const cha
 		store_ids_add(&node->inventory->other_stores, id);
 }
 
+/* Such a store has nothing under way, and its pins speak for themselves.  A new installation that a restore replaces leaves one. */
+static bool is_of_stopped_store(const struct cid *claim, const char *name)
+{
+	char store_id[STORE_ID_LEN + 1] = "";
+	const struct slice id = pin_name_store(name);
+	struct claim_token token;
+
+	memcpy(store_id, id.ptr, id.len);
+	return claim_token_parse(store_id, claim, &token) && token.interval_us == 0;
+}
+
 /* A holder of ours that no row accounts for is as much a suspect as a pin of its content. */
 static bool take_holder(struct node *node, const struct cid *cid, const char *name, struct err *err)
 {
@@ -456,7 +467,7 @@ static bool take_pin(struct node *node, const struct kubo_pin *pin, struct err *
 	if (pin_name_is_holder(pin->name))
 		return take_holder(node, &cid, pin->name, err) || skips_unreadable(err);
 	if (pin_name_is_auxiliary(pin->name)) {
-		if (first)
+		if (first && !is_of_stopped_store(&cid, pin->name))
 			note_other_store(node, &cid, pin->name);
 		return true;
 	}

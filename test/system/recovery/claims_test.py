@@ -128,10 +128,15 @@ class Claims(servers.Story):
         until(lambda: len(p.peers()) == 2, "it is a new node")
         stays(lambda: not is_restoring(p), "no restore mode starts", 4)
 
-    def test_the_claim_of_another_store_is_named(self):
-        service, trial = self.server("service").start().settle(), self.server("trial").start()
+    def test_the_claim_of_another_store_is_named_until_that_stops(self):
+        (kubo,) = Kubos(self.dir / "tried", 1).nodes
+        service, trial = (Pinfold(self.dir / "tried" / name, [kubo.url]) for name in ("service", "trial"))
+        self.addCleanup(service.start().kill)
+        self.addCleanup(trial.start().kill)
         until(lambda: "nodes_shared" in service.cli("status", "--json", code=None).stdout, "the node is shared")
         self.assertFalse(is_restoring(service) or is_restoring(trial))
+        trial.stop()
+        until(lambda: "nodes_shared" not in service.cli("status", "--json", code=None).stdout, "it is not")
 
 
 if __name__ == "__main__":
