@@ -197,7 +197,7 @@ static void what_can_be_begun_is_found_behind_more_that_wait_than_fit(void **sta
 /* In Kubo's order each would be a read from anywhere in the store. */
 static void a_comparison_reads_pages_of_rows_and_not_a_row_for_each_pin(void **state UNUSED)
 {
-	enum { PINS = 400 };
+	enum { PINS = 600 };
 	CLEANUP(roles_free)
 	struct roles *r = start(&(struct roles_options){
 		.nodes = 1, .compare_us = US_PER_MIN, .claim_us = US_PER_MIN });

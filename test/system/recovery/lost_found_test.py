@@ -22,9 +22,15 @@ class Rollback(WithNodes):
         self.p.start()
 
     def roll_back(self):
+        """Nothing notices it: the directory keeps its inode, and the nodes lose their claims."""
         self.p.stop()
-        shutil.rmtree(self.p.dir / "store")
-        (self.p.dir.parent / "image").rename(self.p.dir / "store")
+        for path in (self.p.dir / "store").iterdir():
+            path.unlink()
+        shutil.copytree(self.p.dir.parent / "image", self.p.dir / "store", dirs_exist_ok=True)
+        for kubo in self.nodes:
+            for pin in servers.ask(kubo.port, "POST", "/api/v0/pin/ls?type=direct&stream=true&names=true").lines:
+                if pin["Name"].endswith(" claim"):
+                    servers.ask(kubo.port, "POST", f"/api/v0/pin/rm?arg={pin['Cid']}")
         self.p.start()
 
     def test_newer_copies_are_kept_until_an_admin_ends_them(self):
