@@ -187,7 +187,7 @@ class Reply(Base):
         cls.addClassCleanup(cls.clock.stop, cls.p)
         cls.clock.until(lambda: [q["up"] for q in cls.p.peers()] == [True], "the node is up")
 
-    def test_the_reply_shows_the_stored_copy_and_kubo_reads_it_once(self):
+    def test_the_reply_shows_the_stored_copy_which_is_read_back_once(self):
         # By default Kubo purges finished calls from its log at every tenth one.
         self.assertEqual(self.node.rpc("diag/cmds/set-time", arg="1h").status, 200)
         with self.clock.running():
@@ -197,7 +197,7 @@ class Reply(Base):
         calls = [
             call["Command"] for call in self.node.rpc("diag/cmds").json if pin["cid"] in "".join(call["Args"] or [])
         ]
-        self.assertEqual([name for name in calls if name != "pin/ls"], ["pin/add"])
+        self.assertEqual([name for name in calls if name != "pin/ls"], ["dag/export", "pin/add"])
 
 
 class Inputs(Contents, Base):
