@@ -42,8 +42,18 @@ static struct doc_name name_of(uint32_t peer_no, struct arena *mem)
 				  .key = SLICE_LIT("claim") };
 }
 
-/* A repository keeps its claim when it gets a new peer ID.  That is assumed if the token stands still, and if the store has
- * claimed other nodes, which would show a rollback. */
+static bool has_issued(const struct judgement *j, const json_t *body)
+{
+	const struct claim_token *newest = &j->sight->tokens.at[0];
+	struct claim_record record = { 0 };
+
+	return body &&
+	       fields_read(&(struct field_context){ .mem = j->mem }, claim_record_fields, body,
+			   &record, &(struct err){ 0 }) &&
+	       (claim_token_eq(newest, &record.seen) || claim_tokens_have(&record.issued, newest));
+}
+
+/* A repository keeps its claim when it gets a new peer ID.  The token is then in the record of its former peer. */
 static bool may_inherit(const struct documents *docs, const struct judgement *j, bool *out,
 			struct err *err)
 {
@@ -51,8 +61,7 @@ static bool may_inherit(const struct documents *docs, const struct judgement *j,
 	size_t n;
 
 	*out = false;
-	if (j->answer.verdict != CLAIM_FORKED || !j->is_new ||
-	    j->sight->tokens.at[0].counter != j->sight->first_counter)
+	if (j->answer.verdict != CLAIM_FORKED || !j->is_new)
 		return true;
 	if (!store_peers(docs->store, j->mem, &peers, &n, err))
 		return false;
@@ -61,7 +70,7 @@ static bool may_inherit(const struct documents *docs, const struct judgement *j,
 
 		if (!documents_get(docs, name_of(peers[i].peer_no, j->mem), &body, err))
 			return false;
-		*out = body != NULL;
+		*out = has_issued(j, body);
 	}
 	return true;
 }
