@@ -42,4 +42,5 @@ struct claim_tokens { /* the highest counter comes first */
 /* Inserts a token unless the list has it.  A full list drops its last token. */
 void claim_tokens_add(struct claim_tokens *tokens, struct claim_token token);
 
+/* Whether that very token is among them. */
 bool claim_tokens_have(const struct claim_tokens *tokens, const struct claim_token *token);

@@ -41,6 +41,7 @@ struct entry_name { /* of a file in the index: PIN.json, or PIN.REVISION.json */
 /* False unless it is the name of an entry. */
 bool entry_name_parse(const char *name, struct entry_name *out);
 
+/* The name of the entry's file, in `mem`. */
 const char *entry_name_text(struct entry_name name, struct arena *mem);
 
 /* The checksum of one file. */

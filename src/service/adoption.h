@@ -21,6 +21,7 @@ struct migrations {
 	uint64_t begun, finished; /* one is under way while the first is greater */
 };
 
+/* Reads both counts. */
 bool adoption_migrations(struct store *store, struct migrations *out, struct err *err) MUST_CHECK;
 
 /* Notes that a migration takes Kubo pins over, after so many have been `finished`. */

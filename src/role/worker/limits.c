@@ -103,8 +103,7 @@ static bool needs_measuring(const struct node *node)
 	taken = most_used(node) + room_ledger_charged(&node->room, ROOM_UPLOAD);
 	if (taken + unmeasured >= node->capacity_bytes)
 		return true;
-	return taken > node->capacity_bytes / 2 &&
-	       node_mono_us(node) - node->used_at >= MEASURE_US;
+	return taken > node->capacity_bytes / 2 && node_mono_us(node) - node->used_at >= MEASURE_US;
 }
 
 int64_t limits_next_start(const struct node *node)

@@ -25,9 +25,11 @@ struct room_ledger {
 	bool is_overdrawn;
 };
 
+/* A new ledger has no limit until its first balance. */
 void room_ledger_init(struct room_ledger *ledger);
 void room_ledger_deinit(struct room_ledger *ledger);
 
+/* The bytes that are charged to one kind of user, and to all. */
 uint64_t room_ledger_charged(const struct room_ledger *ledger, enum room_user user);
 uint64_t room_ledger_total(const struct room_ledger *ledger);
 

@@ -12,7 +12,7 @@ import re
 import servers
 from lost_found import entries, plant
 from real_nodes import OnKubo, add, block_file, corrupt
-from servers import stays, until
+from servers import until
 
 
 def drop_by_hand(p, node):

@@ -67,11 +67,7 @@ class Garbage(OnKubo):
         self.assert_waits(self.remove_upload(), "another Pinfold store uses it")
 
 
-class RemoteGarbage(Garbage):
-    remote = True
-
-
-class FoundNode(Garbage):
+class LocalGarbage(Garbage):
     def test_a_node_that_nobody_has_named_is_left_alone(self):
         repository = pathlib.Path(self.node.tool.dir, f"node{self.node.n}")
         self.p = servers.Pinfold(self.dir / "found", owner_keep_removed="1s", **SOON)
@@ -79,6 +75,10 @@ class FoundNode(Garbage):
         self.addCleanup(self.p.start().stop)
         self.p.await_nodes(1)
         self.assert_waits(self.remove_upload(), "it was found")
+
+
+class RemoteGarbage(Garbage):
+    remote = True
 
 
 if __name__ == "__main__":

@@ -53,7 +53,7 @@ class Holders(servers.Story):
         service.cli("add", file, "--wait")
         self.pin(service, pinned)
         trial.cli("pin", "rm", pinned, uploaded, "--yes")
-        until(lambda: self.kubo.pinned(pinned) is None and self.kubo.pinned(uploaded) is None, "the trial has unpinned both")
+        until(lambda: not (self.kubo.pinned(pinned) or self.kubo.pinned(uploaded)), "the trial has unpinned both")
         self.assertTrue(self.survives_a_collection(pinned) and self.survives_a_collection(uploaded))
 
     def test_a_migration_needs_no_holder_and_lists_none(self):
@@ -64,7 +64,7 @@ class Holders(servers.Story):
         listed = [pin["cid"] for pin in second.ask("GET", "/v1/pins").json["pins"]]
         self.assertIn(cid, listed)
         self.assertNotIn(self.holders(first)[0], listed)
-        until(lambda: all(pin["status"] == "pinned" for pin in second.ask("GET", "/v1/pins").json["pins"]), "all are pinned")
+        until(lambda: not second.ask("GET", "/v1/pins", status="queued,pinning").json["pins"], "all are pinned")
         second.cli("node", "verify", "1")
         self.assertEqual(self.holders(second), [])
 

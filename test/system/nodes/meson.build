@@ -1,7 +1,6 @@
 # Kubo nodes: their set-up, checks and errors.
 system_tests += {
-  'default_gc': {'run': [files('default_gc_test.py'), 'Garbage', 'FoundNode.test_a_node_that_nobody_has_named_is_left_alone'],
-    'suites': ['once', 'more']},
+  'default_gc': {'run': [files('default_gc_test.py'), 'LocalGarbage'], 'suites': ['once', 'more']},
   'default_gc_remote': {'run': [files('default_gc_test.py'), 'RemoteGarbage'], 'suites': ['once', 'full']},
   'drift': {'run': [files('drift_test.py')], 'timeout': 300, 'priority': 15},
   'four_kubos': {'run': [files('four_kubos_test.py'), 'FourKubos'], 'suites': ['once', 'more'], 'priority': 20},

@@ -35,7 +35,7 @@ class RealNodes(Installation):
         until(lambda: all(p.status(pin["id"]) == "pinned" for pin in pins), "all are pinned")
         p.settle()
         max(nodes, key=lambda node: len(node.pins())).kill()
-        for pin, data in zip(pins, files):
+        for pin, data in zip(pins, files, strict=True):
             self.assertEqual(p.ask("GET", f"/v1/pins/{pin['id']}/content").body, data)
 
 

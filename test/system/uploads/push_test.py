@@ -247,7 +247,8 @@ class ReadBack(Uploading):
         self.assert_whole(self.node, self.add(self.write("f", data), "--cid-version", 1)["cid"], data)
         data = self.rotten()  # Kubo builds this layout
         for status in 503, 202:
-            reply = self.p.ask("POST", "/v1/add?cid-version=1&trickle=true", raw=form([("f", FILE, data)]), headers=FORM)
+            body = form([("f", FILE, data)])
+            reply = self.p.ask("POST", "/v1/add?cid-version=1&trickle=true", raw=body, headers=FORM)
             self.assertEqual(reply.status, status, reply.body)
         self.assert_whole(self.node, reply.json["cid"], data)
 
