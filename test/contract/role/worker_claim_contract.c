@@ -266,6 +266,21 @@ static void of_two_simultaneous_writers_one_yields(void **state UNUSED)
 }
 
 /* The copy removes a pin that production keeps.  It starts at any time, also at once. */
+static void a_writer_that_loses_the_old_token_to_a_rival_finds_it(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start(&usual);
+	struct claim_token rival = token_on_node(r);
+
+	fake_kubo_knobs(r->fake, 0)->latency_us = STEP_US;
+	while (r->worker->nodes[0]->claim.phase != CLAIM_PINNING)
+		roles_run(r, STEP_US / 10);
+	rival.counter++;
+	rival.random++;
+	replace_token(r, rival);
+	roles_run(r, INTERVAL / 2);
+	assert_true(is_restoring(r));
+}
+
 static void a_copy_never_unpins_what_production_keeps(void **state UNUSED)
 {
 	for (uint64_t seed = 0; seed < 20; seed++) {
@@ -385,6 +400,7 @@ int main(void)
 		cmocka_unit_test(a_full_node_is_only_read),
 		cmocka_unit_test(crashes_raise_no_alarm),
 		cmocka_unit_test(of_two_simultaneous_writers_one_yields),
+		cmocka_unit_test(a_writer_that_loses_the_old_token_to_a_rival_finds_it),
 		cmocka_unit_test(a_copy_never_unpins_what_production_keeps),
 		cmocka_unit_test(a_resumed_store_takes_a_claim_that_stands_still),
 		cmocka_unit_test(a_resumed_store_takes_the_claim_of_a_clean_stop),

@@ -130,7 +130,7 @@ class Servers(servers.Story):
         back_up(p)
         self.assertEqual(post(p, link, a=b"1").status, 201)
         restore(p)
-        p.start()
+        p.start().cli("resume", "--yes")
         self.assertEqual(post(p, link, a=b"2").status, 404)
 
 
