@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fails if a file other than role/worker/machine.c writes the state of a task.
+"""Fails if a file other than role/worker/machine*.c writes the state of a task.
 
 The compiler checks that: each other file must compile with that state declared `const`.
 
@@ -19,10 +19,10 @@ def compile_read_only(source: pathlib.Path, *files: pathlib.Path) -> subprocess.
 
 def main() -> str | None:
     source = pathlib.Path(sys.argv[1], "src")
-    machine = source / "role/worker/machine.c"
-    if "read-only" not in compile_read_only(source, machine).stderr:
+    worker = source / "role/worker"
+    if "read-only" not in compile_read_only(source, worker / "machine.c").stderr:
         return "the check does not notice the writes of machine.c"
-    others = [path for path in machine.parent.glob("*.c") if path != machine and not path.name.endswith("_test.c")]
+    others = [path for path in worker.glob("*.c") if not path.match("machine*.c") and not path.match("*_test.c")]
     done = compile_read_only(source, *others)
     return f"{done.stderr}Send an event to machine.c instead." if done.returncode else None
 

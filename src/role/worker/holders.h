@@ -3,7 +3,7 @@
  *
  * Kubo keeps one pin of a CID, and its maker can remove it at any time.  An adopted recursive copy therefore gets a holder: a
  * recursive pin of root_block_holder(), named "pinfold/<store id> holder".  If the adopted pin goes, the blocks stay, and the
- * copy is repaired from them.  A holder stays until its copy is removed or becomes direct.  machine.c pins and unpins it.
+ * copy is repaired from them.  A holder stays until its copy is removed or becomes direct.  machine_hold.c pins and unpins it.
  */
 #pragma once
 

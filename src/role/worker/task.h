@@ -132,7 +132,7 @@ struct task_fetch { /* its running or last pin/add, until the next is admitted: 
 	bool was_interrupted; /* it was cancelled for another reason, while it received blocks */
 };
 
-/* Only machine.c writes such a member.  tools/lint/task_state.py compiles all other files with `const` here. */
+/* Only machine*.c write such a member.  tools/lint/task_state.py compiles all other files with `const` here. */
 #ifndef TASK_STATE
 #define TASK_STATE
 #endif
