@@ -45,6 +45,7 @@ struct fake_kubo_knobs {
 	int64_t latency_us;      /* each way of each call */
 	int64_t jitter_us;       /* up to this much more, at random */
 	int64_t export_us;       /* that each successful export takes, beyond its rate */
+	int64_t drop_us;         /* that repo/verify takes when it deletes blocks */
 	bool hang;               /* calls get no answer, and fetches that begin no block */
 	bool refuse;             /* 403 to all */
 	bool no_lists;           /* its list of pins breaks off */

@@ -440,7 +440,7 @@ static void run_repo_verify(struct call *call, int64_t now_us)
 			verified->blocks[verified->n_blocks++] =
 				arena_printf(call->mem, "%s", item->cid);
 	}
-	answer_ok(call, now_us);
+	answer_ok(call, now_us + (call->op.drop ? node_of(call)->knobs.drop_us : 0));
 }
 
 static void run_block_put(struct call *call, int64_t now_us)

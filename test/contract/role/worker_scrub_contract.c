@@ -205,6 +205,23 @@ static void one_run_of_repo_verify_serves_all_corrupt_copies(void **state UNUSED
 	assert_int_equal(fake_kubo_seen(r->fake, 0)->calls[KUBO_PIN_RM], 0);
 }
 
+/* That run may still delete a block that it has found corrupt before the repair replaced it. */
+static void no_repair_ends_while_corrupt_blocks_are_deleted(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = with_copies(1, 1000, 0);
+	const struct node *node = r->worker->nodes[0];
+
+	fake_kubo_knobs(r->fake, 0)->drop_us = 100 * US_PER_S;
+	fake_kubo_damage(r->fake, 0, roles_text(r, 0), FAKE_CORRUPT);
+	assert_true(order(r, "ada", 0));
+	roles_run(r, 90 * US_PER_S);
+	assert_true(node->dropping);
+	assert_true(fake_kubo_has(r->fake, 0, roles_text(r, 0)));
+	assert_int_equal(check_of(r, 0), CHECK_DAMAGED);
+	roles_run(r, 5 * US_PER_MIN);
+	assert_int_equal(check_of(r, 0), CHECK_REPAIRED);
+}
+
 static void corrupt_blocks_are_kept_until_each_has_a_source(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = with_copies(2, 1000, 0);
@@ -467,6 +484,7 @@ int main(void)
 		cmocka_unit_test(an_outage_during_a_check_is_no_damage),
 		cmocka_unit_test(a_second_timeout_is_damage),
 		cmocka_unit_test(one_run_of_repo_verify_serves_all_corrupt_copies),
+		cmocka_unit_test(no_repair_ends_while_corrupt_blocks_are_deleted),
 		cmocka_unit_test(corrupt_blocks_are_kept_until_each_has_a_source),
 		cmocka_unit_test(a_deep_check_retries_a_repair_and_waits_for_it),
 		cmocka_unit_test(a_source_whose_block_is_corrupt_too_has_its_own_copies_checked),
