@@ -108,11 +108,14 @@ bool dag_read_back(struct node_link *node, const struct cid *root, struct dag_re
 }
 
 bool rotten_blocks_remove(struct node_link *node, const struct dag_reading *reading,
-			  struct err *err)
+			  struct cid *pinned, struct err *err)
 {
 	for (size_t i = 0; i < reading->n_rotten; i++) {
-		if (!root_remove_block(node, &reading->rotten[i], err))
+		if (!root_remove_block(node, &reading->rotten[i], err)) {
+			if (!cid_parse(kubo_pin_above(err->text), pinned, NULL, &(struct err){ 0 }))
+				*pinned = reading->rotten[i];
 			return false;
+		}
 		log_warn("an upload has deleted the corrupt leftover block %s",
 			 cid_string(&reading->rotten[i]).text);
 	}

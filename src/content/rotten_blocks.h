@@ -27,6 +27,6 @@ bool dag_read_back(struct node_link *node, const struct cid *root, struct dag_re
 		   struct err *err) MUST_CHECK;
 
 /* Deletes the rotten blocks, so that the node stores them when they are sent again.  It fails at a block that a pin
- * holds. */
+ * holds, and *pinned is then the root of that pin. */
 bool rotten_blocks_remove(struct node_link *node, const struct dag_reading *reading,
-			  struct err *err) MUST_CHECK;
+			  struct cid *pinned, struct err *err) MUST_CHECK;

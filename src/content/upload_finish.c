@@ -127,6 +127,7 @@ enum read_back {
 static enum read_back read_back_on(struct upload *u, struct target *t, const struct root *root)
 {
 	struct dag_reading reading;
+	struct cid pinned;
 
 	for (unsigned round = 0;; round++) {
 		if (!dag_read_back(t->loan.link, &root->cid, &reading, &t->why))
@@ -135,7 +136,9 @@ static enum read_back read_back_on(struct upload *u, struct target *t, const str
 			return READ_INTACT;
 		if (reading.health == DAG_UNCHECKED)
 			return READ_UNCHECKED;
-		if (!rotten_blocks_remove(t->loan.link, &reading, &t->why)) {
+		if (!rotten_blocks_remove(t->loan.link, &reading, &pinned, &t->why)) {
+			node_pool_check_copy(u->request.pool, &t->loan, &pinned,
+					     u->request.call.owner);
 			err_wrap(&t->why, "node %u has a corrupt block", t->loan.peer_no);
 			return READ_ROT_KEPT;
 		}

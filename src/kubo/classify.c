@@ -205,6 +205,14 @@ struct slice kubo_undecodable_block(const char *message)
 	return slice_cut(&rest, ':');
 }
 
+struct slice kubo_pin_above(const char *message)
+{
+	static const char words[] = "pinned via ";
+	const char *found = strstr(message, words);
+
+	return slice_str(found ? found + strlen(words) : "");
+}
+
 bool kubo_error_is_ordinary(const char *text)
 {
 	static const char *const phrases[] = { "routing: not found",

@@ -43,6 +43,9 @@ struct slice kubo_dial_reason(struct slice message);
 /* The text of the CID in an error of repo/gc about a block that is there but cannot be decoded; else empty. */
 struct slice kubo_undecodable_block(const char *message);
 
+/* The text of the pinned CID in a refusal of block/rm for a block below that pin; else empty. */
+struct slice kubo_pin_above(const char *message);
+
 /* Whether a sound node gives this error for a path or a name that leads nowhere, or for an empty DAG. */
 bool kubo_error_is_ordinary(const char *text);
 

@@ -132,11 +132,19 @@ static void a_missing_path_is_not_an_unresolved_name(void **state UNUSED)
 	assert_true(kubo_dag_is_empty(&err));
 }
 
+static void a_refusal_of_block_rm_names_the_pin_above(void **state UNUSED)
+{
+	assert_true(
+		slice_eq(kubo_pin_above("block/rm: pinned via bafkqaaa"), SLICE_LIT("bafkqaaa")));
+	assert_int_equal(kubo_pin_above("block/rm: pinned: recursive").len, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(known_texts_are_sorted_by_remedy),
 		cmocka_unit_test(a_missing_path_is_not_an_unresolved_name),
+		cmocka_unit_test(a_refusal_of_block_rm_names_the_pin_above),
 		cmocka_unit_test(every_name_is_there),
 	};
 	return cmocka_run_group_tests_name("kubo/classify", tests, NULL, NULL);

@@ -288,6 +288,13 @@ bool node_pool_take(struct node_pool *pool, struct slice owner, const struct nod
 	return true;
 }
 
+void node_pool_check_copy(struct node_pool *pool, const struct node_loan *loan,
+			  const struct cid *cid, struct slice owner)
+{
+	(void)nodes_verify(pool->nodes, loan->peer_no,
+			   &(struct verify_order){ .cid = cid_slice(cid), .owner = owner });
+}
+
 void node_loan_return(struct node_loan *loan)
 {
 	node_link_free(TAKE(loan->link));

@@ -60,5 +60,9 @@ bool node_pool_borrow_several(struct node_pool *pool, const struct node_needs *n
 bool node_pool_take(struct node_pool *pool, struct slice owner, const struct node_needs *needs,
 		    struct arena *mem, struct node_loan *out, struct err *err) MUST_CHECK;
 
+/* Orders a check of the copy of `cid` on the borrowed node, for `owner`.  A worker ignores an order for no copy. */
+void node_pool_check_copy(struct node_pool *pool, const struct node_loan *loan,
+			  const struct cid *cid, struct slice owner);
+
 /* A zeroed, refused or returned loan is fine. */
 void node_loan_return(struct node_loan *loan);

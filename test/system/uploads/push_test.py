@@ -181,6 +181,20 @@ class ReadBack(Uploading):
         self.assertEqual((refused.status, "repo verify --drop" in refused.json["detail"]), (503, True))
         self.node.ipfs("repo", "verify", "--drop")
 
+    def test_a_corrupt_block_that_a_pin_holds_gets_that_copy_checked(self):
+        self.start(False)
+        shared = os.urandom(MIB // 4)
+        pin = self.add(self.write("f", shared + os.urandom(99)), "--cid-version", 1, "--wait")
+        until(lambda: calls(self.node)["dag/export"] > 1, "the worker reads the new copy")
+        self.p.cli("pin", "verify", pin["id"])
+        corrupt(self.node, servers.cid_of(shared))
+        body = form([("f", FILE, shared + os.urandom(99))])
+        self.assertEqual(self.p.ask("POST", "/v1/add?cid-version=1", raw=body, headers=FORM).status, 503)
+        until(lambda: calls(self.node)["repo/verify"], "the worker reads the repository", 20)
+        self.assertEqual(self.get(pin["id"])["copies"][0]["scrub"]["result"], "damaged")
+        self.p.stop()
+        self.node.ipfs("repo", "verify", "--drop")
+
     def test_the_setting_counts_only_after_a_restart_of_the_node(self):
         self.start(False)
         edit_config(self.node, "Datastore", HashOnRead=True)
