@@ -46,7 +46,9 @@ bool holders_add_missing(struct node *node, const struct peer_pin *row, struct a
 
 	if (policy->take_adopted || !has_turn(h, row) || journal_find(&node->journal, row->cid))
 		return true;
-	if (node->gc.phase != GC_NONE || node->journal.tasks.n >= policy->journal_max / 2)
+	/* Failing pins may fill half of the journal for ever, so only other work goes first. */
+	if (node->gc.phase != GC_NONE ||
+	    node->journal.tasks.n >= policy->journal_max / 2 + node->turn.n_retries + node->n_calls)
 		return true;
 	if (!node_assignment(node, row->cid, mem, &msg, &found, err))
 		return false;

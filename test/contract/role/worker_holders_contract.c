@@ -106,6 +106,22 @@ static void a_settled_copy_gets_its_holder_without_a_report(void **state UNUSED)
 	assert_int_equal(r->reports, reports);
 }
 
+static void a_backlog_of_failing_pins_keeps_no_copy_from_its_holder(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with(1);
+
+	r->worker->policy.journal_max = 16;
+	adopt(r, 1);
+	for (unsigned n = 2; n < 20; n++) {
+		fake_kubo_fetch(r->fake, 0, roles_text(r, n), FAKE_KUBO_NEVER);
+		roles_pin(r, "bob", n, NULL);
+	}
+	roles_run(r, US_PER_H);
+	fake_kubo_lose_pin(r->fake, 0, holder_text(r, ROLES_STORE_ID, 1));
+	roles_run(r, 2 * CHECK_US);
+	assert_true(has_holder(r, 1));
+}
+
 static void own_pins_direct_requests_and_take_need_none(void **state UNUSED)
 {
 	for (int take = 0; take < 2; take++) {
@@ -188,6 +204,7 @@ int main(void)
 		cmocka_unit_test(content_outlives_the_users_pin_and_is_freed_with_the_request),
 		cmocka_unit_test(a_standby_removes_a_holder_that_it_has_never_listed),
 		cmocka_unit_test(a_settled_copy_gets_its_holder_without_a_report),
+		cmocka_unit_test(a_backlog_of_failing_pins_keeps_no_copy_from_its_holder),
 		cmocka_unit_test(own_pins_direct_requests_and_take_need_none),
 		cmocka_unit_test(it_goes_when_only_a_direct_request_remains),
 		cmocka_unit_test(the_holder_of_another_store_stays),
