@@ -338,7 +338,8 @@ class Rclone(Basics, FireDrill):
         self.assertEqual(len([path for path in self.place.puts if path.endswith(".car")]), 2)
         p.unpin(pin["id"])
         sync_despite_kills()
-        self.assertEqual((self.files(pin), len(seen)), ([], 13))
+        self.assertEqual((self.files(pin), len(seen)), ([], 14))
+        self.assertEqual({method for method, path in seen if "/writer/" in path}, {"PUT", "DELETE"})
 
     def test_a_removal_deletes_conflict_copies_of_any_name(self):
         self.remove_conflict_copy()
