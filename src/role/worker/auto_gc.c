@@ -23,6 +23,17 @@ static struct gc_node_facts facts_of(const struct node *node)
 				       .has_new_unpins = node->auto_gc.has_unpinned };
 }
 
+void auto_gc_note_unpin(struct node *node)
+{
+	struct auto_gc *a = &node->auto_gc;
+
+	a->has_unpinned = true;
+	if (node_mono_us(node) < a->report_at)
+		return;
+	a->report_at = node_mono_us(node) + node->worker->policy.report_us;
+	node->news = true;
+}
+
 bool auto_gc_is_still_due(struct node *node)
 {
 	const struct gc_node_facts facts = facts_of(node);

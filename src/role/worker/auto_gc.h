@@ -12,7 +12,12 @@ struct auto_gc {
 	uint64_t keep_free_bytes;            /* of the last answer */
 	uint64_t foreign_pins, adopted_pins; /* by the last inventory check */
 	bool has_unpinned;                   /* since the last report or collection */
+	int64_t report_at;                   /* mono; from then on, an unpin is reported at once */
 };
+
+/* An unpin begins or has ended.  The store learns of the first in a series at once, so that a collection waits for its undo
+ * even after a crash. */
+void auto_gc_note_unpin(struct node *node);
 
 /* Whether one is to begin now.  The server is asked only every few minutes. */
 bool auto_gc_is_due(struct node *node, int64_t *due_us);

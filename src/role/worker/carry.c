@@ -154,6 +154,8 @@ static bool start(struct node *node, struct task *t, struct kubo_op op, struct e
 	}
 	LIST_INSERT_HEAD(&node->running, t, running);
 	node->n_calls++;
+	if (op.kind == KUBO_PIN_RM)
+		auto_gc_note_unpin(node);
 	return true;
 }
 
@@ -318,7 +320,8 @@ bool node_done(struct node *node, struct task *t, const struct kubo_done *done, 
 	t->op = 0;
 	if (t->step == TASK_FETCHING)
 		limits_advance(node, t, done->progress);
-	node->auto_gc.has_unpinned |= done->kind == KUBO_PIN_RM;
+	if (done->kind == KUBO_PIN_RM)
+		auto_gc_note_unpin(node);
 	if (may_have_holder(node, t, done))
 		holders_note(&node->holders, slice_str(node->worker->store_id));
 	/* A run that deletes corrupt blocks can still take one that a repair has just read intact. */

@@ -494,14 +494,19 @@ static void without_a_threshold_a_full_node_does_not_collect(void **state UNUSED
 
 #define KEEP_REMOVED_US (5 * US_PER_H)
 
+static void set_default_gc(struct roles *r)
+{
+	r->worker->policy.gc_permille = 900;
+	r->worker->policy.gc_is_default = true;
+	r->worker->policy.gc_pause_us = US_PER_H;
+}
+
 static struct roles *start_with_default_gc(void)
 {
 	struct roles *r = start(&(struct roles_options){ .nodes = 1, .claim_us = US_PER_MIN });
 
 	fake_kubo_fetch(r->fake, 0, NULL, US_PER_MS);
-	r->worker->policy.gc_permille = 900;
-	r->worker->policy.gc_is_default = true;
-	r->worker->policy.gc_pause_us = US_PER_H;
+	set_default_gc(r);
 	cluster_set_gc(r->cluster, (struct gc_settings){ .keep_removed_us = KEEP_REMOVED_US });
 	return r;
 }
@@ -528,6 +533,22 @@ static void a_node_is_collected_once_when_no_removal_can_be_undone(void **state 
 	run_and_count_collections(r, 20 * US_PER_MIN, 1);
 	assert_false(fake_kubo_has(r->fake, 0, roles_text(r, 1)));
 	run_and_count_collections(r, KEEP_REMOVED_US + US_PER_H, 1);
+}
+
+static void a_removal_just_before_a_crash_keeps_its_time_for_an_undo(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with_default_gc();
+	const struct ulid last = roles_pin(r, "ada", 2, NULL);
+
+	pin_and_remove(r, 1);
+	run_and_count_collections(r, KEEP_REMOVED_US - US_PER_H, 0);
+	roles_unpin(r, "ada", last);
+	while (fake_kubo_pin(r->fake, 0, roles_text(r, 2)))
+		roles_run(r, US_PER_MS);
+	roles_restart_worker(r);
+	set_default_gc(r);
+	run_and_count_collections(r, KEEP_REMOVED_US - 5 * US_PER_MIN, 0);
+	run_and_count_collections(r, 20 * US_PER_MIN, 1);
 }
 
 static void a_foreign_pin_that_only_its_own_check_finds_calls_it_off(void **state UNUSED)
@@ -828,6 +849,7 @@ int main(void)
 		cmocka_unit_test(a_node_collects_when_more_of_it_is_used_than_the_threshold),
 		cmocka_unit_test(without_a_threshold_a_full_node_does_not_collect),
 		cmocka_unit_test(a_node_is_collected_once_when_no_removal_can_be_undone),
+		cmocka_unit_test(a_removal_just_before_a_crash_keeps_its_time_for_an_undo),
 		cmocka_unit_test(a_foreign_pin_that_only_its_own_check_finds_calls_it_off),
 		cmocka_unit_test(an_adopted_pin_outlives_the_last_request),
 		cmocka_unit_test(a_pin_that_may_be_taken_goes_with_the_last_request),

@@ -2,8 +2,11 @@
 
 import os
 import pathlib
+import time
 
 import servers
+from distributed import Member, Worker, replication
+from payments import restart_at
 from real_nodes import MB, OnKubo, add, used
 from servers import stays, until
 
@@ -75,6 +78,46 @@ class LocalGarbage(Garbage):
         self.addCleanup(self.p.start().stop)
         self.p.await_nodes(1)
         self.assert_waits(self.remove_upload(), "it was found")
+
+    def test_a_clock_that_is_a_year_ahead_ends_no_undo(self):
+        self.serve(worker=SOON)
+        cid = self.remove_upload()
+        self.p.stop()  # after a crash, the claim would hold the collection too
+        restart_at(self.p, time.time() + 365 * 86400).await_nodes(1)
+        stays(lambda: self.node.has(cid), "it can be undone", 8)
+        self.assertEqual(self.p.ask("POST", "/v1/clock/confirm", {}).status, 200)
+        until(lambda: not self.node.has(cid), "it is collected")
+
+
+class OnCassandra(OnKubo):
+    count = 1
+
+    def test_an_adopted_pin_holds_it_and_survives_it(self):
+        (node,), cassandra = self.nodes, servers.Cassandra(self.dir, 1)
+        self.addCleanup(cassandra.stop)
+        options = {"scylla_hosts": cassandra.hosts[0], "scylla_replication": replication(1), "owner_keep_removed": "1s"}
+        first = Member(self.dir / "first", **options).start()
+        self.addCleanup(first.stop)
+        self.p = Member(self.dir / "second", first, **options).start()
+        self.addCleanup(self.p.stop)
+        worker = Worker(self.dir / "worker", [first.url], first.owner_key("ops", "worker"), [node.url], **SOON)
+        self.addCleanup(worker.start().stop)
+        self.p.await_nodes(1)
+
+        data = os.urandom(MB)
+        adopted, upload = node.add(data), add(self.p, b"removed", "--wait")
+        self.pin(adopted)
+        self.p.unpin(upload["id"])
+        until(lambda: node.pinned(upload["cid"]) is None, "it is unpinned")
+        stays(lambda: node.has(upload["cid"]), "nothing is collected", 5)
+        node.rpc("pin/rm", arg=adopted)
+        node.rpc("repo/gc")
+        self.assert_whole(node, adopted, data)
+
+        upload = add(self.p, b"removed later", "--wait")
+        self.p.unpin(upload["id"])
+        until(lambda: not node.has(upload["cid"]), "it is collected")
+        self.assert_whole(node, adopted, data)
 
 
 class RemoteGarbage(Garbage):

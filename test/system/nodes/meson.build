@@ -1,6 +1,7 @@
 # Kubo nodes: their set-up, checks and errors.
 system_tests += {
   'default_gc': {'run': [files('default_gc_test.py'), 'LocalGarbage'], 'suites': ['once', 'more']},
+  'default_gc_on_cassandra': {'run': [files('default_gc_test.py'), 'OnCassandra'], 'suites': ['once', 'full']},
   'default_gc_remote': {'run': [files('default_gc_test.py'), 'RemoteGarbage'], 'suites': ['once', 'full']},
   'drift': {'run': [files('drift_test.py')], 'timeout': 300, 'priority': 15},
   'four_kubos': {'run': [files('four_kubos_test.py'), 'FourKubos'], 'suites': ['once', 'more'], 'priority': 20},
