@@ -371,13 +371,16 @@ static bool step_round(struct node *node, int64_t *due_us, struct err *err)
 
 /* ---- ordered checks ---- */
 
-bool scrub_order(struct scrub *s, const struct verify_order *order)
+bool scrub_order(struct scrub *s, struct slice store_id, const struct verify_order *order)
 {
 	struct scrub_order wanted = { .owner = slice_hash(order->owner) };
 	unsigned own = 0;
+	struct cid held;
 
 	if (!cid_decode(order->cid, &wanted.cid, &(struct err){ 0 }))
 		return false;
+	if (root_block_held(store_id, &wanted.cid, &held))
+		wanted.cid = held;
 	for (unsigned i = 0; i < s->n_orders; i++) {
 		if (cid_eq(&s->orders[i].cid, &wanted.cid))
 			return true;

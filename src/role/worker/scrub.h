@@ -64,8 +64,9 @@ struct node;
 /* The CID whose export checks a copy of this mode. */
 struct cid_string scrub_target(const struct cid *cid, enum pin_mode mode);
 
-/* Queues the check of one copy.  The caller holds the worker's lock.  False if too many wait. */
-bool scrub_order(struct scrub *scrub, const struct verify_order *order);
+/* Queues the check of one copy, which may be named by its holder.  The caller holds the worker's lock.  False if too many
+ * wait. */
+bool scrub_order(struct scrub *scrub, struct slice store_id, const struct verify_order *order);
 
 /* Starts a round now, from the first copy. */
 void scrub_restart(struct node *node);

@@ -21,7 +21,8 @@ bool worker_order_verify(struct worker *w, uint32_t peer_no, const struct verify
 	LOCKED(&w->lock);
 	struct node *node = worker_find_up(w, peer_no);
 
-	if (!node || (order->cid.len > 0 && !scrub_order(&node->scrub, order)))
+	if (!node ||
+	    (order->cid.len > 0 && !scrub_order(&node->scrub, slice_str(w->store_id), order)))
 		return false;
 	if (order->cid.len == 0) {
 		node->verify_ordered = true;

@@ -122,6 +122,22 @@ static void a_backlog_of_failing_pins_keeps_no_copy_from_its_holder(void **state
 	assert_true(has_holder(r, 1));
 }
 
+/* Kubo may name the holder as the pin that has a corrupt block. */
+static void a_check_of_the_holder_reads_its_copy(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with(1);
+	struct cid holder;
+
+	adopt(r, 1);
+	fake_kubo_damage(r->fake, 0, roles_text(r, 1), FAKE_CORRUPT);
+	assert_true(cid_parse(slice_str(holder_text(r, ROLES_STORE_ID, 1)), &holder, NULL,
+			      &(struct err){ 0 }));
+	assert_true(worker_order_verify(r->worker, PEER,
+					&(struct verify_order){ .cid = cid_slice(&holder) }));
+	roles_run(r, 5 * US_PER_S);
+	assert_int_equal(roles_copy(r, 1, PEER).check, CHECK_DAMAGED);
+}
+
 static void own_pins_direct_requests_and_take_need_none(void **state UNUSED)
 {
 	for (int take = 0; take < 2; take++) {
@@ -205,6 +221,7 @@ int main(void)
 		cmocka_unit_test(a_standby_removes_a_holder_that_it_has_never_listed),
 		cmocka_unit_test(a_settled_copy_gets_its_holder_without_a_report),
 		cmocka_unit_test(a_backlog_of_failing_pins_keeps_no_copy_from_its_holder),
+		cmocka_unit_test(a_check_of_the_holder_reads_its_copy),
 		cmocka_unit_test(own_pins_direct_requests_and_take_need_none),
 		cmocka_unit_test(it_goes_when_only_a_direct_request_remains),
 		cmocka_unit_test(the_holder_of_another_store_stays),
