@@ -105,7 +105,9 @@ static void print_waits(struct arena *mem, const json_t *status, const struct wa
 		     "  The invoices will be compared with the payment providers, billing will go "
 		     "on, "
 		     "and every debtor's grace will start again.");
-	if (w->entries > 0 || w->restored)
+	if (w->entries == 0 && w->restored)
+		puts("The owner " LOST_FOUND " keeps any entries that are found later.");
+	else if (w->entries > 0)
 		printf("The owner " LOST_FOUND
 		       " keeps its %lld %s, and any that are found later.\n",
 		       (long long)w->entries, w->entries == 1 ? "entry" : "entries");

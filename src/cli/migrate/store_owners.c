@@ -73,7 +73,9 @@ static enum exit_code send_all_names(struct store_move *s, bool write)
 			      "pinfold: Nothing was copied, because %s in both stores:%.*s%s\n"
 			      "After a merge, the keys from each store would read the files from "
 			      "both. If a name is the same owner in both, add --same-owner NAME. "
-			      "Otherwise remove that owner from one of the stores first.\n",
+			      "Otherwise move that owner's pins to a new name with `pinfold store "
+			      "export --owner NAME --force` and `pinfold migrate FILE --owner "
+			      "NEW`, and remove the owner from the old store.\n",
 			      counted(refused.n, "owner exists|owners exist").text,
 			      SLICE_FMT(buf_slice(&refused.shown)),
 			      refused.n > NAMES_SHOWN ? " ..." : "");
