@@ -13,8 +13,7 @@
 #include "service/deny.h"
 #include "service/node_checks.h"
 
-#define WALK_MAX_US    (30 * US_PER_S) /* block/rm would stop the node's pinning for as long */
-#define PAUSE_FACTOR   9               /* so that the removals take a tenth of the time */
+#define PAUSE_FACTOR   9 /* so that the removals take a tenth of the time */
 #define RETRY_US       US_PER_MIN
 #define RECORD_LIFE_US (90 * US_PER_DAY)
 
@@ -107,7 +106,7 @@ static bool find_pin_of(struct removal *r, const struct cid *cid, struct err *er
 	if (err->code != ERR_INVALID ||
 	    kubo_classify(500, exchange_error_text(err)) != KUBO_NOT_PINNED)
 		return false;
-	r->is_stuck = clock_mono_us(clock) - began_us > WALK_MAX_US;
+	r->is_stuck = clock_mono_us(clock) - began_us > ROOT_REMOVE_BLOCK_US;
 	return !r->is_stuck || err_set(err, ERR_UNAVAILABLE,
 				       "the node has so many pins that block/rm would stop its "
 				       "pinning for too long");

@@ -108,7 +108,7 @@ bool root_remove_block(struct node_link *node, const struct cid *cid, struct err
 	struct err refusal = { 0 };
 
 	if (!node_ask(node, arena_printf(mem, NODE_REMOVE_BLOCK "%s", cid_string(cid).text),
-		      ROOT_PIN_IDLE_US, take_refusal, &refusal, err))
+		      ROOT_REMOVE_BLOCK_US, take_refusal, &refusal, err))
 		return false;
 	if (refusal.code != ERR_NONE)
 		*err = refusal;

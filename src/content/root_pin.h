@@ -23,6 +23,9 @@ bool root_list_blocks(struct node_link *node, const struct cid *root, block_link
 bool root_has_block(struct node_link *node, const struct cid *cid, bool *has,
 		    struct err *err) MUST_CHECK;
 
+/* block/rm stops the node's pinning while it walks all pins, and waits for ever if one of those lacks a block. */
+#define ROOT_REMOVE_BLOCK_US (30 * US_PER_S)
+
 /* Deletes one block.  It fails if a pin holds it. */
 bool root_remove_block(struct node_link *node, const struct cid *cid, struct err *err) MUST_CHECK;
 

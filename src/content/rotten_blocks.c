@@ -73,6 +73,7 @@ static bool visit_block(struct node_link *node, const struct cid *cid, struct se
 	s->is_complete = false;
 	if (err->cause == ERR_CAUSE_WRONG_HASH || says(err, KUBO_CORRUPT))
 		out->rotten[out->n_rotten++] = *cid;
+	out->n_missing += says(err, KUBO_NOT_LOCAL);
 	return !is_node_failure(err);
 }
 
@@ -89,13 +90,15 @@ static bool search_dag(struct node_link *node, const struct cid *root, struct da
 	map_free(&s.seen);
 	if (out->n_rotten > 0)
 		out->health = DAG_ROTTEN;
+	else if (out->n_missing > 0)
+		out->health = DAG_INCOMPLETE;
 	else if (s.is_complete)
 		out->health = DAG_INTACT;
 	return ok;
 }
 
-bool dag_read_back(struct node_link *node, const struct cid *root, struct dag_reading *out,
-		   struct err *err)
+bool dag_read_back(struct node_link *node, const struct cid *root, bool asks_for_all,
+		   struct dag_reading *out, struct err *err)
 {
 	*out = (struct dag_reading){ .health = DAG_UNCHECKED };
 	if (export_all(node, root, err)) {
@@ -104,7 +107,10 @@ bool dag_read_back(struct node_link *node, const struct cid *root, struct dag_re
 	}
 	if (is_node_failure(err))
 		return false;
-	return says(err, KUBO_NOT_LOCAL) || search_dag(node, root, out, err);
+	if (asks_for_all || !says(err, KUBO_NOT_LOCAL))
+		return search_dag(node, root, out, err);
+	out->health = DAG_INCOMPLETE;
+	return true;
 }
 
 bool rotten_blocks_remove(struct node_link *node, const struct dag_reading *reading,

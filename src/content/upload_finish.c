@@ -96,10 +96,10 @@ static bool refuse_as_corrupt(struct upload *u, bool is_deleted, const struct er
 	if (u->request.options.delta)
 		return refuse_delta(u, "a stored block is corrupt");
 	if (is_deleted)
-		return upload_refuse(
-			u, UPLOAD_UNAVAILABLE,
-			"the Kubo node had kept a corrupt block in place of an uploaded "
-			"one, and has deleted it now; send the upload again");
+		return upload_refuse(u, UPLOAD_UNAVAILABLE,
+				     "the Kubo node has skipped an uploaded block, because it had "
+				     "a corrupt or deleted one with that CID; it will store the "
+				     "block now, so send the upload again");
 	return upload_refuse(u, UPLOAD_UNAVAILABLE,
 			     "the Kubo node has kept a corrupt block in place of an uploaded one; "
 			     "a retry prefers any other node, and an operator can delete the block "
@@ -123,18 +123,19 @@ enum read_back {
 	READ_ROT_KEPT,
 };
 
-/* Replaces corrupt blocks where it can.  t->why explains the last three results. */
+/* Replaces corrupt blocks where it can, and missing ones under a pin.  t->why explains the last three results. */
 static enum read_back read_back_on(struct upload *u, struct target *t, const struct root *root)
 {
 	struct dag_reading reading;
 	struct cid pinned;
 
 	for (unsigned round = 0;; round++) {
-		if (!dag_read_back(t->loan.link, &root->cid, &reading, &t->why))
+		if (!dag_read_back(t->loan.link, &root->cid, root->is_pinned, &reading, &t->why))
 			return READ_FAILED;
 		if (reading.health == DAG_INTACT)
 			return READ_INTACT;
-		if (reading.health == DAG_UNCHECKED)
+		if (reading.health == DAG_UNCHECKED ||
+		    (reading.health == DAG_INCOMPLETE && !root->is_pinned))
 			return READ_UNCHECKED;
 		if (!rotten_blocks_remove(t->loan.link, &reading, &pinned, &t->why)) {
 			node_pool_check_copy(u->request.pool, &t->loan, &pinned,
@@ -142,7 +143,8 @@ static enum read_back read_back_on(struct upload *u, struct target *t, const str
 			err_wrap(&t->why, "node %u has a corrupt block", t->loan.peer_no);
 			return READ_ROT_KEPT;
 		}
-		err_set(&t->why, ERR_CORRUPT, "node %u had a corrupt block", t->loan.peer_no);
+		err_set(&t->why, ERR_CORRUPT, "node %u had a corrupt or missing block",
+			t->loan.peer_no);
 		if (!u->push || !push_can_repeat(u->push) || round == REPAIR_ROUNDS)
 			return READ_ROT_DELETED;
 		if (!push_repeat(u->push, t))
@@ -431,7 +433,9 @@ static bool keep_root(struct upload *u, struct root *root, struct err *err)
 
 	if (needs_pin && (!drop_surplus_targets(u, err) || !pin_on_targets(u, step, err)))
 		return false;
-	/* The node that was read may have dropped out, or the pin may have fetched a missing block. */
+	/* The node that was read may have dropped out, or the pin may have fetched a missing block.  A pin that was there
+	 * before has fetched none. */
+	root->is_pinned = needs_pin;
 	if (needs_pin && upload_is_running(u) && !read_back(u, root, err))
 		return false;
 	if (upload_is_running(u) && !request_pin(u, root, false, err))

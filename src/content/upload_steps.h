@@ -22,6 +22,7 @@ struct root {
 	struct upload_entry entry;
 	const struct target *read_on; /* where it was read back intact; NULL: nowhere */
 	bool incomplete;              /* of a partial CAR */
+	bool is_pinned;               /* on the nodes */
 	bool is_held;                 /* the request changes a pin whose copies are complete */
 	bool is_replay;               /* its idempotency key has a result */
 };

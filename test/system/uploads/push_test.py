@@ -8,6 +8,7 @@ import json
 import os
 import pathlib
 import subprocess
+import time
 
 import servers
 from cars import Block, car
@@ -193,6 +194,29 @@ class ReadBack(Uploading):
         until(lambda: calls(self.node)["repo/verify"], "the worker reads the repository", 20)
         self.assertEqual(self.get(pin["id"])["copies"][0]["scrub"]["result"], "damaged")
         self.p.stop()
+        self.node.ipfs("repo", "verify", "--drop")
+
+    def test_an_upload_fills_the_gaps_that_a_deletion_has_left_under_a_pin(self):
+        self.start(False)
+        data = os.urandom(2 * MIB)
+        root = self.node.add(data)
+        for at in range(0, len(data), MIB // 4):
+            corrupt(self.node, self.node.put_block(data[at:at + MIB // 4]))
+        self.node.ipfs("repo", "verify", "--drop")  # Kubo's cache still lists the blocks
+        reply = self.p.ask("POST", "/v1/add?cid-version=1", raw=form([("f", FILE, data)]), headers=FORM)
+        self.assertEqual((reply.status, reply.json["cid"]), (202, root))
+        self.assert_whole(self.node, root, data)
+
+    def test_a_deletion_that_waits_for_a_block_of_another_pin_is_given_up(self):
+        self.start(False)
+        broken = self.node.add(os.urandom(MIB))
+        self.addCleanup(self.node.rpc, "pin/rm", arg=broken)
+        corrupt(self.node, broken)
+        self.node.ipfs("repo", "verify", "--drop")
+        body, began = form([("f", FILE, self.rotten())]), time.monotonic()
+        self.assertEqual(self.p.ask("POST", "/v1/add?cid-version=1", raw=body, headers=FORM).status, 503)
+        self.add(self.write("f", os.urandom(99)))
+        self.assertLess(time.monotonic() - began, 55)
         self.node.ipfs("repo", "verify", "--drop")
 
     def test_the_setting_counts_only_after_a_restart_of_the_node(self):
