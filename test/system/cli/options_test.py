@@ -225,7 +225,9 @@ class Options(servers.Story):
         self.pinned(server, *[server.pin(cid_of(n)) for n in range(3)])
 
     def test_worker_gc_percent(self):
-        with self.up(servers.FakeKubo("--room", "100000"), worker_gc_percent=1) as p:
+        # So small a node is nearly full from the start, and is then judged once a minute or once a pause.
+        with self.up(servers.FakeKubo("--room", "100000"), worker_gc_percent=1, worker_gc_pause="10s") as p:
+            stays(lambda: not self.collections(), "an empty node is left alone", 3)
             self.filled(p)
             until(self.collections, "the node collects", 30)
             stays(lambda: self.collections() == 1, "once in a pause", 1.5)

@@ -288,7 +288,11 @@ class Quota(OffsiteStory):
         """Returns when the new version is written, and the previous one has ended."""
 
         def live_cids():
-            entries = [json.loads(self.place.read(key)) for key in self.place.keys() if re.search("index.*json$", key)]
+            keys = [key for key in self.place.keys() if re.search("index.*json$", key)]
+            try:
+                entries = [json.loads(self.place.read(key)) for key in keys]
+            except FileNotFoundError:  # the server has deleted an entry since the listing
+                return None
             return [entry["cid"] for entry in entries if entry["owner"] == "ada" and "ended_at" not in entry]
 
         pin = self.add(100_000, "--owner", "ada", *(flags or ("--replace", "site")))

@@ -34,8 +34,9 @@ def forget_calls(*nodes):
 
 
 def calls(node):
-    """The commands since forget_calls(), without the probes of `peer check` and of the import settings."""
-    made = [c for c in node.rpc("diag/cmds").json if not str(c["Args"]).startswith("['bafyqakub3avfqjiaafkreiaaaa")]
+    """The commands since forget_calls(), without claims and the probes of `peer check` and of the import settings."""
+    probe, claim = "['bafyqakub3avfqjiaafkreiaaaa", "['bafkqaqdqnfxgm33mmqqgg3dbnfws"
+    made = [c for c in node.rpc("diag/cmds").json if not str(c["Args"]).startswith((probe, claim))]
     return collections.Counter(c["Command"] for c in made if "quieter" not in c["Options"])
 
 
