@@ -335,6 +335,17 @@ static bool awaits_another_fetch(const struct task *t)
 	return t->copy.desired && t->turn.place == TURN_RETRY && !t->pin.owed;
 }
 
+/* An anchor that a crash has left waits until no task needs one. */
+static bool is_anchor_in_use(struct node *node, const struct cid *cid)
+{
+	if (!root_block_is_anchor(cid_slice(cid)))
+		return false;
+	FOR_EACH_TASK (t, &node->journal)
+		if (t->pin.anchored || t->step == TASK_ANCHORING)
+			return true;
+	return false;
+}
+
 /* A pin under our name that no row told of: is it known, and to stay?  One that ended late, after its
  * fetch was cancelled, is taken away. */
 static bool check_suspect(struct node *node, const struct cid *cid, struct err *err)
@@ -349,7 +360,7 @@ static bool check_suspect(struct node *node, const struct cid *cid, struct err *
 		node->inventory->has_unknown |= !task->copy.desired;
 		return true;
 	}
-	if (uploaded_has(node, cid))
+	if (uploaded_has(node, cid) || is_anchor_in_use(node, cid))
 		return true;
 	arena_reset(mem);
 	if (!node_assignment(node, cid_slice(cid), mem, &msg, &found, err))

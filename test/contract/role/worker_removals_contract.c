@@ -807,6 +807,28 @@ static void an_anchor_is_pinned_again_if_an_order_overtakes_its_removal(void **s
 	assert_true(overtaken > 0);
 }
 
+/* After a crash, unpins wait for the claim, so an inventory check meets the anchor. */
+static void an_anchor_in_use_is_no_stray(void **state UNUSED)
+{
+	CLEANUP(roles_free)
+	struct roles *r = start(&(struct roles_options){ .nodes = 1,
+							 .dags = true,
+							 .patience_us = US_PER_MIN,
+							 .claim_us = US_PER_MIN,
+							 .compare_us = 20 * US_PER_S });
+	const char *cid = roles_text(r, 1);
+	const struct ulid dag = roles_pin(r, "ada", 1, NULL);
+
+	roles_pin(r, "bob", 1, &(struct pin_ask){ .direct = true });
+	roles_run(r, 5 * US_PER_S);
+	roles_restart_worker(r);
+	fake_kubo_knobs(r->fake, 0)->latency_us = US_PER_S / 4;
+	roles_unpin(r, "ada", dag);
+	run_with_the_root_protected(r, cid, 5 * US_PER_MIN);
+	assert_int_equal(fake_kubo_pin(r->fake, 0, cid)->type, KUBO_DIRECT);
+	assert_null(fake_kubo_anchor(r->fake, 0, cid));
+}
+
 static void a_users_direct_pin_serves_a_direct_request_and_stays(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start(&(struct roles_options){ .nodes = 1 });
@@ -862,6 +884,7 @@ int main(void)
 		cmocka_unit_test(a_removal_that_is_refused_tells_nothing_that_kubo_did_not_tell),
 		cmocka_unit_test(a_direct_pin_that_was_put_back_may_be_covered_again),
 		cmocka_unit_test(a_root_that_is_lost_under_its_anchor_does_not_count),
+		cmocka_unit_test(an_anchor_in_use_is_no_stray),
 		cmocka_unit_test(an_anchor_is_pinned_again_if_an_order_overtakes_its_removal),
 		cmocka_unit_test(a_users_direct_pin_serves_a_direct_request_and_stays),
 	};
