@@ -78,8 +78,8 @@ class Metrics(Story):
         except AssertionError:
             self.fail(f"nothing feeds {sorted(silent)}")
         until(lambda: self.series()["store_pins"] == 16, "15, and the one that cannot be fetched")
+        until(lambda: p.copy_gauges().get("actual") == 15, "the gauges show the pinned copies")
         now = self.series()
-        self.assertEqual(now["cluster_pin_actual"], 15)
         self.assertEqual(now["cluster_pin_desired"], now["cluster_pin_actual"] + now['cluster_pin_drifted{reason="missing"}'])
         p.stop()
 

@@ -112,8 +112,8 @@ class Unplaced(Story):
 
         pin = p.pin(cid, replicas=3)
         until(lambda: p.status(pin) == "pinning" and is_missing(2), "two have no peer")
-        self.assertEqual(gauge('cluster_pin_drifted{reason="missing"}'), 2)
-        self.assertEqual((gauge("cluster_pin_desired"), gauge("cluster_pin_actual")), (3, 1))
+        until(lambda: gauge("cluster_pin_actual") == 1, "the gauges show the pinned copy")
+        self.assertEqual((gauge("cluster_pin_desired"), gauge('cluster_pin_drifted{reason="missing"}')), (3, 2))
         out = p.cli("drift").stdout
         self.assertIn("2 missing, 0 surplus", out)
         self.assertRegex(out, rf"2 of them have no eligible node[^\n]*\nCID +MISSING\n{cid} +2\n")

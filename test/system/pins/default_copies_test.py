@@ -50,7 +50,7 @@ class Placement(Installation):
         drift = p.ask("GET", "/v1/drift").json
         self.assertEqual((drift["missing"], drift["unplaced"], drift["surplus"]), (0, 0, 0))
         self.assertNotIn("peer", p.ask("GET", f"/pins/{pin}").json["info"]["status_details"])
-        self.assertNotRegex(p.ask("GET", "/metrics").body.decode(), r"(?m)^cluster_pin_drifted\S* [1-9]")
+        until(lambda: p.copy_gauges() == {"desired": 1, "actual": 1}, "the gauges show one copy and no drift")
         self.assertNotIn("warning", p.cli("pin", "add", cid_of("no warning")).stderr)
         self.assertIn("No node can take 1 ", p.cli("pin", "add", cid_of("warning"), "--copies", "2-3").stderr)
         p.stop()

@@ -284,6 +284,12 @@ class Pinfold:
     def status(self, pin_id, key=None):
         return self.ask("GET", f"/v1/pins/{pin_id}", key=key).json["status"]
 
+    def copy_gauges(self):
+        """The gauges of copies that are not zero.  They change after the store does, so wait for their values."""
+        text = self.ask("GET", "/metrics").body.decode()
+        gauges = re.findall(r"^cluster_pin_((?:desired|actual|drifted)\S*) ([1-9]\d*)$", text, re.M)
+        return {name: int(value) for name, value in gauges}
+
     # --- waiting for it ------------------------------------------------------------------
 
     def await_nodes(self, count=None):
