@@ -1,7 +1,7 @@
 #include "dag/block_hash.h"
+#include "dag/car_blocks.h"
 #include "dag/walk.h"
 #include "fuzz_target.h"
-#include "interop/car_blocks.h"
 
 struct open_file {
 	bool is_open, is_broken;

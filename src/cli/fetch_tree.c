@@ -5,7 +5,7 @@
 #include "cli/table.h"
 #include "cli/unpack.h"
 #include "dag/block_hash.h"
-#include "interop/car_blocks.h"
+#include "dag/car_blocks.h"
 
 struct fetching {
 	struct saving *s;

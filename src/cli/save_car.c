@@ -6,7 +6,7 @@
 #include "cli/table.h"
 #include "cli/unpack.h"
 #include "dag/block_hash.h"
-#include "interop/car_blocks.h"
+#include "dag/car_blocks.h"
 #include "interop/car_position.h"
 
 #define READ_BYTES ((size_t)1 << 20)

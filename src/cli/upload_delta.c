@@ -6,8 +6,8 @@
 #include "cli/receive.h"
 #include "dag/block_hash.h"
 #include "dag/block_links.h"
+#include "dag/car_blocks.h"
 #include "dag/walk.h"
-#include "interop/car_blocks.h"
 
 #define FREE_READS       32
 #define READ_BYTES       ((uint64_t)32 << 10) /* an upload of this size costs about as much as a read */

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "interop/car_blocks.h"
+#include "dag/car_blocks.h"
 #include "nodes/nodes.h"
 
 #define CONTENT_IDLE_US (20 * US_PER_S) /* a node that is silent for this long has failed */

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "interop/car_blocks.h"
+#include "dag/car_blocks.h"
 #include "interop/car_form.h"
 #include "nodes/nodes.h"
 

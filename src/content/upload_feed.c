@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "content/root_pin.h"
 #include "content/upload_steps.h"
-#include "interop/car_blocks.h"
+#include "dag/car_blocks.h"
 #include "service/deny.h"
 
 #define PUSH_BYTES ((size_t)128 << 10)

@@ -8,6 +8,7 @@ dag = declare_dependency(
     'build_directory.c',
     'build_file.c',
     'build_tree.c',
+    'car_blocks.c',
     'dag_pb.c',
     'frontier.c',
     'protobuf_wire.c',
@@ -20,4 +21,5 @@ dag = declare_dependency(
 test('dag/walk', executable('dag_walk_test', 'walk_test.c', dependencies: [dag, cmocka]), suite: 'unit')
 test('dag/block_links', executable('block_links_test', 'block_links_test.c', dependencies: [dag, cmocka]), suite: 'unit')
 test('dag/build', executable('dag_build_test', 'build_test.c', dependencies: [dag, cmocka]), suite: 'unit')
+test('dag/car_blocks', executable('car_blocks_test', 'car_blocks_test.c', dependencies: [dag, cmocka]), suite: 'unit')
 test('dag/frontier', executable('frontier_test', 'frontier_test.c', dependencies: [dag, cmocka]), suite: 'unit')

@@ -1,5 +1,6 @@
 #include "interop/car_reader.h"
 
+#include "dag/car_blocks.h"
 #include "model/varint.h"
 
 enum cbor_type {
@@ -13,7 +14,6 @@ enum cbor_type {
 
 #define CBOR_TAG_CID   42
 #define V2_HEADER_SIZE 40 /* 16 bytes of flags, then the payload's offset and size, and the index */
-#define CID_V0_SIZE    34
 
 struct header {
 	uint64_t version, n_roots;
@@ -154,19 +154,6 @@ static bool read_v2_header(struct car_reader *r, struct slice *rest, struct err 
 	r->skip = offset - r->at - V2_HEADER_SIZE;
 	r->state = CAR_HEADER;
 	return true;
-}
-
-bool car_section_cid(struct slice section, struct cid *out, struct err *err)
-{
-	struct slice rest = section, digest;
-	uint64_t value = CID_V0_SIZE;
-	bool ok = true;
-
-	/* Version, codec, hash function and the length of the digest. */
-	for (int i = 0; i < 4 && ok && !slice_starts_with(section, "\x12\x20"); i++)
-		ok = varint_take(&rest, &value, err);
-	return ok && take(&rest, value, &digest) &&
-	       cid_decode(SLICE_OF(section.ptr, section.len - rest.len), out, err);
 }
 
 static bool read_block(struct car_reader *r, struct slice *rest, struct err *err)

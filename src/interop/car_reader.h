@@ -29,6 +29,3 @@ struct car_reader {
 bool car_reader_feed(struct car_reader *r, struct slice bytes, bool last,
 		     struct err *err) MUST_CHECK;
 void car_reader_free(struct car_reader *r); /* what it holds, not the struct */
-
-/* The CID at the start of a block's section. */
-bool car_section_cid(struct slice section, struct cid *out, struct err *err) MUST_CHECK;

@@ -3,7 +3,6 @@ csv = meson.get_compiler('c').find_library('csv', has_headers: 'csv.h')
 interop_needs = [base, model, json, auth, dag, csv]
 interop = declare_dependency(
   link_with: static_library('interop',
-    'car_blocks.c',
     'car_form.c',
     'car_position.c',
     'car_reader.c',
@@ -25,7 +24,7 @@ interop = declare_dependency(
     include_directories: inc, dependencies: interop_needs),
   include_directories: inc, dependencies: interop_needs)
 
-foreach t : ['car_blocks', 'car_form', 'car_position', 'cluster_pin_json', 'form_dag', 'list_reader',
+foreach t : ['car_form', 'car_position', 'cluster_pin_json', 'form_dag', 'list_reader',
   'quoted_printable', 'settings_json', 'tar', 'upload_body']
   test('interop/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [interop, cmocka]), suite: 'unit')

@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "interop/car_blocks.h"
+#include "dag/car_blocks.h"
 #include "offsite/archive_file.h"
 #include "offsite/parts.h"
 

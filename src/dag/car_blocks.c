@@ -1,7 +1,22 @@
-#include "interop/car_blocks.h"
+#include "dag/car_blocks.h"
 
 #include "base/cleanup.h"
 #include "model/varint.h"
+
+#define CID_V0_SIZE 34
+
+bool car_section_cid(struct slice section, struct cid *out, struct err *err)
+{
+	struct slice rest = section;
+	uint64_t value = CID_V0_SIZE;
+	bool ok = true;
+
+	/* Version, codec, hash function and the length of the digest. */
+	for (int i = 0; i < 4 && ok && !slice_starts_with(section, "\x12\x20"); i++)
+		ok = varint_take(&rest, &value, err);
+	return ok && value <= rest.len &&
+	       cid_decode(SLICE_OF(section.ptr, section.len - rest.len + value), out, err);
+}
 
 struct buf *car_blocks_input(struct car_blocks *r)
 {

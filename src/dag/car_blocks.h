@@ -1,7 +1,8 @@
 /* car_blocks.h -- reads and writes a CAR of version 1 as whole blocks.  It does not verify them.  Pure. */
 #pragma once
 
-#include "interop/car_reader.h"
+#include "base/buf.h"
+#include "model/cid.h"
 
 #define CAR_BLOCK_MAX ((size_t)32 << 20) /* IPFS transfers blocks of up to 2 MiB */
 
@@ -37,6 +38,9 @@ static inline bool car_blocks_has_rest(const struct car_blocks *r)
 
 /* Releases what it holds, and leaves it zeroed. */
 void car_blocks_free(struct car_blocks *r);
+
+/* The CID at the start of a block's section. */
+bool car_section_cid(struct slice section, struct cid *out, struct err *err) MUST_CHECK;
 
 /* Appends the header of a CAR with one root. */
 void car_add_header(struct buf *out, const struct cid *root);

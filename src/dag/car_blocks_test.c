@@ -1,4 +1,4 @@
-#include "interop/car_blocks.h"
+#include "dag/car_blocks.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
