@@ -8,9 +8,12 @@
 enum { CBOR_BYTES = 2, CBOR_TEXT, CBOR_ARRAY, CBOR_MAP, CBOR_TAG }; /* major types */
 #define CBOR_TAG_CID 42
 
+enum { CODEC_CBOR = 0x51, CODEC_JSON = 0x0200 }; /* they have no links */
+
 struct finder {
 	block_link_fn *each;
 	void *ctx;
+	bool opens_inline;
 };
 
 /* An inline block is shorter than its CID, which bounds the recursion. */
@@ -18,7 +21,7 @@ static bool report(const struct finder *f, const struct cid *link)
 {
 	struct slice block;
 
-	if (block_is_inline(link, &block))
+	if (f->opens_inline && block_is_inline(link, &block))
 		return block_links(link, block, f->each, f->ctx);
 	f->each(f->ctx, link);
 	return true;
@@ -149,18 +152,35 @@ bool block_may_have_links(const struct cid *cid)
 	return codec == CODEC_DAG_PB || codec == CODEC_DAG_CBOR || codec == CODEC_DAG_JSON;
 }
 
-bool block_links(const struct cid *cid, struct slice block, block_link_fn *each, void *ctx)
+bool block_links_are_known(const struct cid *cid)
 {
-	const struct finder finder = { .each = each, .ctx = ctx };
+	const uint64_t codec = cid_codec(cid);
 
-	switch (cid_codec(cid)) {
+	return block_may_have_links(cid) || codec == CODEC_RAW || codec == CODEC_CBOR ||
+	       codec == CODEC_JSON;
+}
+
+static bool find(const struct finder *finder, uint64_t codec, struct slice block)
+{
+	switch (codec) {
 	case CODEC_DAG_PB:
-		return find_in_pb(&finder, block);
+		return find_in_pb(finder, block);
 	case CODEC_DAG_CBOR:
-		return find_in_cbor(&finder, block);
+		return find_in_cbor(finder, block);
 	case CODEC_DAG_JSON:
-		return find_in_json(&finder, block);
+		return find_in_json(finder, block);
 	default:
 		return true;
 	}
+}
+
+bool block_links(const struct cid *cid, struct slice block, block_link_fn *each, void *ctx)
+{
+	return find(&(struct finder){ .each = each, .ctx = ctx, .opens_inline = true },
+		    cid_codec(cid), block);
+}
+
+bool block_direct_links(uint64_t codec, struct slice block, block_link_fn *each, void *ctx)
+{
+	return find(&(struct finder){ .each = each, .ctx = ctx }, codec, block);
 }

@@ -11,6 +11,9 @@
 /* Whether block_links() can find a link in a block with this CID. */
 bool block_may_have_links(const struct cid *cid);
 
+/* False for a codec whose links only Kubo can find, such as Git's. */
+bool block_links_are_known(const struct cid *cid);
+
 /* Takes one link. */
 typedef void block_link_fn(void *ctx, const struct cid *link);
 
@@ -18,3 +21,7 @@ typedef void block_link_fn(void *ctx, const struct cid *link);
  * malformed; the links that were reported are then void. */
 bool block_links(const struct cid *cid, struct slice block, block_link_fn *each,
 		 void *ctx) MUST_CHECK;
+
+/* The same, but a link to an inline block is reported like any other. */
+bool block_direct_links(uint64_t codec, struct slice block, block_link_fn *each,
+			void *ctx) MUST_CHECK;

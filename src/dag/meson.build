@@ -1,5 +1,5 @@
 dag_needs = [base, model, dependency('libcrypto', version: '>=3')]
-dag_needs += dependency('jansson')
+dag_needs += [dependency('jansson'), dependency('nettle')]
 dag = declare_dependency(
   link_with: static_library('dag',
     'block_hash.c',
@@ -11,6 +11,7 @@ dag = declare_dependency(
     'car_blocks.c',
     'dag_pb.c',
     'frontier.c',
+    'open_links.c',
     'protobuf_wire.c',
     'survey.c',
     'unixfs.c',
