@@ -59,6 +59,7 @@ fuzz_targets = {
   'gateway': [api, store],
   'redirects': [api, store],
   'block_links': dag,
+  'dag_reader': kubo,
   'pin_json': [api, store],
   'query': [api, store],
   'car_reader': interop,

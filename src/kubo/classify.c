@@ -133,6 +133,11 @@ bool kubo_shows_damage(const struct err *err)
 	return outcome == KUBO_CORRUPT || outcome == KUBO_NOT_LOCAL;
 }
 
+bool kubo_export_has_panicked(const char *text)
+{
+	return strstr(text, "internal error during CAR export") != NULL;
+}
+
 bool kubo_name_is_unresolved(const struct err *err)
 {
 	return strstr(err->text, "could not resolve name") && !kubo_path_is_absent(err);

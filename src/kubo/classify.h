@@ -21,6 +21,9 @@ bool kubo_name_is_unresolved(const struct err *err);
 /* Whether dag/stat has walked the whole DAG and then failed, as it does for a DAG of 0 bytes. */
 bool kubo_dag_is_empty(const struct err *err);
 
+/* Whether Kubo's exporter has crashed, as it does on a sound block with a BLAKE3 digest of more than 32 bytes. */
+bool kubo_export_has_panicked(const char *text);
+
 /* Whether a command has met a dag-pb node whose data is not UnixFS. */
 bool kubo_is_not_unixfs(const struct err *err);
 

@@ -14,8 +14,9 @@ struct cid root_block_raw(const struct cid *root)
 	return raw;
 }
 
-/* `start` opens a DAG-CBOR array, whose last item is the link. */
-static bool link_inline(struct slice start, const struct cid *target, struct cid *out)
+/* `start` opens a DAG-CBOR array, which goes on with the link and `end`. */
+static bool link_inline(struct slice start, const struct cid *target, struct slice end,
+			struct cid *out)
 {
 	/* The tag of links, and a byte string that starts with 0. */
 	uint8_t head[] = { 0xd8, 0x2a, 0x58, (uint8_t)(target->len + 1), 0 };
@@ -26,19 +27,21 @@ static bool link_inline(struct slice start, const struct cid *target, struct cid
 		head[3] = 0;
 		head_len--;
 	}
-	len = start.len + head_len + target->len;
+	len = start.len + head_len + target->len + end.len;
 	if (len >= INLINE_MAX)
 		return false;
 	*out = (struct cid){ (uint8_t)(4 + len), { 1, CODEC_DAG_CBOR, 0, (uint8_t)len } };
 	memcpy(out->bytes + 4, start.ptr, start.len);
 	memcpy(out->bytes + 4 + start.len, head, head_len);
 	memcpy(out->bytes + 4 + start.len + head_len, target->bytes, target->len);
+	memcpy(out->bytes + out->len - end.len, end.ptr, end.len);
 	return true;
 }
 
 bool root_block_parent(const struct cid *target, struct cid *out)
 {
-	return link_inline(SLICE_LIT("\x81"), target, out);
+	return link_inline(SLICE_LIT("\x82"), target, SLICE_LIT("\xd8\x2a\x45\x00\x01\x55\x00\x00"),
+			   out);
 }
 
 bool root_block_anchor(const struct cid *root, uint64_t nonce, struct cid *out)
@@ -47,7 +50,7 @@ bool root_block_anchor(const struct cid *root, uint64_t nonce, struct cid *out)
 	uint8_t start[2 + sizeof(nonce)] = { 0x82, 0x40 + sizeof(nonce) };
 
 	memcpy(start + 2, &nonce, sizeof(nonce));
-	return link_inline(SLICE_OF(start, sizeof(start)), &raw, out);
+	return link_inline(SLICE_OF(start, sizeof(start)), &raw, SLICE_LIT(""), out);
 }
 
 bool root_block_is_anchor(struct slice cid)
@@ -67,7 +70,7 @@ bool root_block_holder(struct slice store_id, const struct cid *target, struct c
 	if (store_id.len < 24 || store_id.len >= INLINE_MAX) /* the lengths of that form of text */
 		return false;
 	memcpy(start + 3, store_id.ptr, store_id.len);
-	return link_inline(SLICE_OF(start, 3 + store_id.len), target, out);
+	return link_inline(SLICE_OF(start, 3 + store_id.len), target, SLICE_LIT(""), out);
 }
 
 bool root_block_held(struct slice store_id, const struct cid *holder, struct cid *target)

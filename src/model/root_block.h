@@ -6,10 +6,10 @@
 /* The same block as a raw one, which has no links.  A node stores blocks by multihash. */
 struct cid root_block_raw(const struct cid *root);
 
-/* An inline DAG that is only a link to `target`.  False if that is too long. */
+/* An inline DAG that links to `target`, and then to the empty inline block.  False if that is too long. */
 bool root_block_parent(const struct cid *target, struct cid *out);
 
-/* The same for root_block_raw(), with a random number, so that nobody else has a pin of it.  Pinning it
+/* An inline DAG of a random number and a link to root_block_raw(), so that nobody else has a pin of it.  Pinning it
  * protects the root block. */
 bool root_block_anchor(const struct cid *root, uint64_t nonce, struct cid *out);
 
