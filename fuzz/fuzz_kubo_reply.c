@@ -37,7 +37,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	char text[KUBO_TEXT_MAX + 1];
 	struct slice body;
-	struct cid link;
 	bool fine[2], complete[2];
 
 	if (size == 0)
@@ -58,7 +57,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	/* How the network cuts an answer changes nothing. */
 	assert(fine[0] == fine[1] && complete[0] == complete[1]);
-	assert(!reply_failed_link(body, &link) || link.len > 0);
 	reply_error_text(body, text);
 	check_text(text);
 	assert(text[0]);

@@ -64,7 +64,7 @@ enum kubo_kind {
 	KUBO_BLOCK_STAT,    /* cid: size of that one local block: done.size_bytes */
 	KUBO_DAG_STAT,      /* cid: reads its whole local DAG, each block once: done.size_bytes,
  * also of the blocks before a missing one */
-	KUBO_DAG_EXPORT,  /* cid, online, bytes_per_s: checks the hash of each block: done.check */
+	KUBO_DAG_EXPORT, /* cid, online, bytes_per_s: verifies each block by dag_reader.h: done.check */
 	KUBO_REPO_VERIFY, /* drop: reads all blocks: done.verified */
 	KUBO_BLOCK_PUT, /* name: stores a test block that is derived from it; NULL: the empty block */
 	KUBO_FILES_CP, /* cid, name: makes an MFS entry with that path, and its parents; offline */
@@ -118,8 +118,9 @@ struct kubo_op {
 	const char *name;    /* of PIN_ADD; NULL or "": none */
 	const char *addr;    /* of SWARM_CONNECT: multiaddr ending in /p2p/<peer id> */
 	bool keep_old;       /* of PIN_UPDATE: leave the old pin */
-	bool drop;       /* of REPO_VERIFY: delete each block that is corrupt or cannot be read */
-	bool online;     /* of DAG_EXPORT: fetch the blocks that are missing */
+	bool drop;      /* of REPO_VERIFY: delete each block that is corrupt or cannot be read */
+	bool online;    /* of DAG_EXPORT: fetch the blocks that are missing */
+	bool by_blocks; /* of DAG_EXPORT: one request for each block */
 	bool local_only; /* of PIN_ADD: fail if the root is missing; Kubo still fetches other blocks */
 	bool yields;     /* of PIN_LIST: pause between the parts while other calls run */
 	uint64_t bytes_per_s; /* of DAG_EXPORT; 0: no limit */
@@ -197,7 +198,7 @@ struct kubo_done {
 		};
 		bool is_set;                   /* HASH_ON_READ */
 		struct kubo_process process;   /* PROCESS */
-		bool found;                    /* BLOCK_RM; DAG_FIND, also when it failed later */
+		bool found;                    /* BLOCK_RM, DAG_FIND */
 		struct kubo_verified verified; /* REPO_VERIFY */
 		struct kubo_check check;       /* DAG_EXPORT, also when it failed */
 		struct {                       /* PIN_LIST: 0 to KUBO_LIST_MAX pins */

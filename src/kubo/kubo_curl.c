@@ -507,11 +507,15 @@ static void curl_wake(struct kubo *kubo)
 
 /* --- operations ----------------------------------------------------------------------- */
 
-static bool curl_start(struct kubo *kubo, const struct kubo_op *op, uint64_t id,
-		       struct err *err UNUSED)
+static bool curl_start(struct kubo *kubo, const struct kubo_op *op, uint64_t id, struct err *err)
 {
 	struct kubo_curl *k = curl_of(kubo);
+	struct cid cid;
 
+	if (kubo_reads_dag(op->kind) && !cid_parse(slice_str(op->cid), &cid, NULL, err))
+		return false;
+	if (op->kind == KUBO_DAG_FIND && !cid_parse(slice_str(op->to_cid), &cid, NULL, err))
+		return false;
 	run_waiting(k, enqueue(k, op, id)->node);
 	return true;
 }
@@ -543,8 +547,11 @@ static bool curl_progress(struct kubo *kubo, uint64_t id, struct kubo_progress *
 	if (t->op.kind != KUBO_PIN_ADD && t->op.kind != KUBO_DAG_EXPORT &&
 	    t->op.kind != KUBO_REPO_GC)
 		return false;
-	*out = t->op.kind == KUBO_PIN_ADD ? t->done.progress
-					  : (struct kubo_progress){ .bytes = t->received };
+	if (t->op.kind == KUBO_PIN_ADD)
+		*out = t->done.progress;
+	else
+		*out = (struct kubo_progress){ .bytes = t->reader ? t->done.check.bytes
+								  : t->received };
 	return true;
 }
 

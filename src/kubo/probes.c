@@ -2,9 +2,6 @@
 
 #include <assert.h>
 
-/* An inline block with one link, to the raw block whose SHA-256 is all zeros. */
-#define BROKEN_DAG "bafyqakub3avfqjiaafkreiaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
-
 static const char *const fixed[PROBE_COMMANDS] = {
 	[PROBE_VERSION] = "version",
 	[PROBE_REPO] = "repo/stat?size-only=true",
@@ -17,7 +14,6 @@ static const char *const fixed[PROBE_COMMANDS] = {
 	[PROBE_REACHABILITY] = "swarm/addrs/autonat",
 	[PROBE_COMMAND_LINE] = PROBE_EXPVAR,
 	[PROBE_GATEWAY] = "GET /ipfs/bafkqaaa\nX-Forwarded-Host: 127.0.0.1",
-	[PROBE_LATE_ERROR] = ("dag/export?offline=true&arg=" BROKEN_DAG),
 	[PROBE_LARGE_BODY] = ("add" PROBE_NO_EFFECT),
 	[PROBE_FILES_CP] = ("files/cp" PROBE_NO_EFFECT),
 	[PROBE_FILES_RM] = ("files/rm" PROBE_NO_EFFECT),

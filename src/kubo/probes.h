@@ -19,7 +19,6 @@ enum kubo_probe {
 	PROBE_REACHABILITY,
 	PROBE_COMMAND_LINE, /* of the daemon */
 	PROBE_GATEWAY,      /* asks it for an empty file */
-	PROBE_LATE_ERROR,   /* fails after its reply has begun, so its error is in a trailer */
 	PROBE_LARGE_BODY,   /* is sent with PROBE_BODY_BYTES, which Kubo does not read */
 	PROBE_FILES_CP,     /* this and the next are optional commands */
 	PROBE_FILES_RM,

@@ -215,13 +215,16 @@ static bool read_stat(struct reply *r, const json_t *obj)
 	return false;
 }
 
-/* A progress or result line of dag/stat.  Kubo omits a total of zero. */
+/* A progress or result line of dag/stat.  Kubo omits a total of zero, and sends no result for it.
+ * Progress alone is no result, because a proxy may have dropped the error that follows it. */
 static bool read_dag_stat(struct reply *r, const json_t *obj)
 {
 	if (!json_is_array(json_object_get(obj, "DagStats")))
 		return false;
-	r->complete = number_of(obj, "TotalSize", &r->done->size_bytes);
-	return r->complete;
+	if (!number_of(obj, "TotalSize", &r->done->size_bytes))
+		return false;
+	r->complete = json_object_get(obj, "UniqueBlocks") || r->done->size_bytes == 0;
+	return true;
 }
 
 static bool read_block_stat(struct reply *r, const json_t *obj)
@@ -434,17 +437,4 @@ void reply_error_text(struct slice body, char text[KUBO_TEXT_MAX + 1])
 		set_text(text, (const char *)message.ptr, message.len);
 	else
 		parse_error(body, text);
-}
-
-bool reply_failed_link(struct slice error, struct cid *out)
-{
-	static const char words[] = "could not load link \"";
-	struct slice rest = { 0 };
-	const uint8_t *at;
-
-	while (error.len > 0 && (at = memmem(error.ptr, error.len, words, strlen(words)))) {
-		at += strlen(words);
-		rest = error = SLICE_OF(at, error.len - (size_t)(at - error.ptr));
-	}
-	return rest.len > 0 && cid_parse(slice_cut(&rest, '"'), out, NULL, &(struct err){ 0 });
 }

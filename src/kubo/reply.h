@@ -27,6 +27,3 @@ bool reply_line(struct reply *reply, struct slice line) MUST_CHECK;
 /* The text of an error: "Message" of a JSON body, else the body's first line; cut and
  * made printable, never empty.  kubo_classify() gives it the outcome of the whole text. */
 void reply_error_text(struct slice body, char text[KUBO_TEXT_MAX + 1]);
-
-/* The block at which an error of dag/export says that the walk stopped.  False if it names none. */
-bool reply_failed_link(struct slice error, struct cid *out);

@@ -6,7 +6,6 @@
 #include "base/percent.h"
 #include "kubo/probes.h"
 #include "kubo/self_tests.h"
-#include "model/root_block.h"
 
 static void curlu_free(CURLU *url)
 {
@@ -84,20 +83,6 @@ static void add_arg(struct buf *url, const char *before, const char *text)
 	percent_add(url, slice_str(text), PERCENT_KEEP_UNRESERVED);
 }
 
-/* Kubo 0.42 checks the hash of every block but the root, so the walk starts one block above. */
-static void add_export(struct buf *url, const struct kubo_op *op)
-{
-	char text[CID_TEXT_MAX];
-	struct cid root, parent;
-	const bool has_parent = cid_parse(slice_str(op->cid), &root, NULL, &(struct err){ 0 }) &&
-				root_block_parent(&root, &parent);
-
-	if (has_parent)
-		cid_text(&parent, 0, text);
-	add_arg(url, "dag/export?progress=false&arg=", has_parent ? text : op->cid);
-	buf_add_str(url, op->online ? "" : "&offline=true");
-}
-
 void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 {
 	switch (op->kind) {
@@ -149,9 +134,6 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 	case KUBO_DAG_STAT: /* progress lines show that a long walk has not stalled */
 		add_arg(url, "dag/stat?progress=true&offline=true&arg=", op->cid);
 		return;
-	case KUBO_DAG_EXPORT:
-		add_export(url, op);
-		return;
 	case KUBO_REPO_VERIFY:
 		buf_add_str(url, op->drop ? "repo/verify?drop=true" : "repo/verify");
 		return;
@@ -168,10 +150,6 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 	case KUBO_BLOCK_RM:
 		add_arg(url, "block/rm?offline=true&arg=", op->cid);
 		return;
-	case KUBO_DAG_FIND: /* `files stat --with-local` would follow repeated links without end */
-		add_arg(url,
-			"dag/export?progress=false&offline=true&local-only=true&arg=", op->cid);
-		return;
 	case KUBO_SELF_TEST:
 		self_test_command(url, op);
 		return;
@@ -181,6 +159,8 @@ void request_command(struct buf *url, const struct kubo_op *op, bool dag)
 	case KUBO_PROCESS: /* libcurl resolves the dots */
 		buf_add_str(url, "../../" PROBE_EXPVAR);
 		return;
+	case KUBO_DAG_EXPORT: /* dag_reader.h names their requests */
+	case KUBO_DAG_FIND:
 	case KUBO_N_KINDS:
 		break;
 	}

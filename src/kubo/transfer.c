@@ -84,7 +84,7 @@ static bool is_stream(const struct transfer *t)
 {
 	return t->op.kind == KUBO_PIN_ADD || t->op.kind == KUBO_PIN_LIST ||
 	       t->op.kind == KUBO_REPO_GC || t->op.kind == KUBO_DAG_STAT ||
-	       t->op.kind == KUBO_DAG_EXPORT || t->op.kind == KUBO_REPO_VERIFY;
+	       t->op.kind == KUBO_REPO_VERIFY;
 }
 
 static bool on_line(void *ctx, struct slice line)
@@ -111,15 +111,12 @@ bool transfer_take_body(struct transfer *t, long status, struct slice bytes)
 	t->received += bytes.len;
 	if (t->op.kind != KUBO_PIN_ADD)
 		t->heard_us = clock_mono_us(t->node->clock);
-	if (t->op.kind == KUBO_DAG_FIND && status == 200) {
-		transfer_export_search(t, bytes);
-		return true;
-	}
+	if (t->reader && status == 200)
+		return transfer_export_take(t, bytes);
 	if (!is_stream(t) && t->received > ANSWER_MAX_BYTES)
 		return false;
 	if (status == 200)
-		return t->op.kind == KUBO_DAG_EXPORT || t->op.kind == KUBO_SELF_TEST ||
-		       lines_feed(&t->lines, bytes, on_line, t);
+		return t->op.kind == KUBO_SELF_TEST || lines_feed(&t->lines, bytes, on_line, t);
 	buf_add(&t->error_body, bytes.ptr, bytes.len < room ? bytes.len : room);
 	return t->received <= ANSWER_MAX_BYTES;
 }
@@ -158,11 +155,8 @@ void transfer_stream_error(struct slice line, char text[KUBO_TEXT_MAX + 1])
 static size_t on_header(char *bytes, size_t one, size_t n, void *ctx)
 {
 	struct transfer *t = ctx;
-	struct cid link;
 
 	transfer_stream_error(SLICE_OF(bytes, one * n), t->trailer);
-	if (t->op.kind == KUBO_DAG_EXPORT && reply_failed_link(SLICE_OF(bytes, one * n), &link))
-		t->failed_link = link;
 	return one * n;
 }
 
@@ -273,11 +267,13 @@ struct transfer *transfer_for(struct curl_node *node, const struct kubo_op *op, 
 	t->done.kind = op->kind;
 	t->done.node = op->node;
 	t->dag = false;
-	t->ready_us = t->failed_link.len = 0;
+	t->ready_us = 0;
 	if (op->kind == KUBO_BLOCK_PUT || op->kind == KUBO_SELF_TEST)
 		set_form(t);
-	if (op->kind == KUBO_DAG_EXPORT)
+	if (kubo_reads_dag(op->kind)) {
 		curl_easy_setopt(t->easy, CURLOPT_BUFFERSIZE, EXPORT_BUFFER_BYTES);
+		transfer_export_begin(t);
+	}
 	if (op->kind == KUBO_PROCESS)
 		curl_easy_setopt(t->easy, CURLOPT_HTTPGET, 1L);
 	t->started_us = now_us;
@@ -290,7 +286,7 @@ void transfer_release(struct transfer *t)
 {
 	assert(t->state == TRANSFER_IDLE);
 	if (t->op.kind == KUBO_BLOCK_PUT || t->op.kind == KUBO_SELF_TEST ||
-	    t->op.kind == KUBO_DAG_EXPORT) { /* its handle has options of its own */
+	    t->reader) { /* its handle has options of its own */
 		transfer_free(t);
 		return;
 	}
@@ -309,7 +305,7 @@ void transfer_free(struct transfer *t)
 	lines_free(&t->lines);
 	buf_free(&t->reply.pins);
 	buf_free(&t->url);
-	buf_free(&t->unsearched);
+	dag_reader_free(t->reader);
 	buf_free(&t->error_body);
 	arena_free(t->mem);
 	xfree(t);
@@ -320,16 +316,19 @@ void transfer_prepare(struct transfer *t)
 	t->reply = (struct reply){ .done = &t->done, .mem = t->mem, .pins = t->reply.pins };
 	t->reply.pins.len = 0;
 	lines_reset(&t->lines);
-	t->error_body.len = t->unsearched.len = 0;
+	t->error_body.len = 0;
 	t->received = 0;
 	t->taken = 0;
-	t->wants_taker = t->throttled = false;
+	t->wants_taker = t->throttled = t->drops_reply = false;
 	t->trailer[0] = 0;
 	t->done.text[0] = 0;
 	t->why[0] = 0;
 	t->url.len = 0;
 	buf_add_slice(&t->url, buf_slice(&t->node->base));
-	request_command(&t->url, &t->op, t->dag);
+	if (t->reader)
+		buf_add_str(&t->url, t->read->command);
+	else
+		request_command(&t->url, &t->op, t->dag);
 	buf_add_byte(&t->url, 0);
 	curl_easy_setopt(t->easy, CURLOPT_URL, (const char *)t->url.ptr);
 }
@@ -394,10 +393,8 @@ static void name_refused_command(struct transfer *t)
 
 static void judge_stream(struct transfer *t, CURLcode result)
 {
-	bool ends_it = t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_REPO_GC ||
-		       t->op.kind == KUBO_DAG_EXPORT;
-	const bool has_no_lines = t->op.kind == KUBO_DAG_FIND || t->op.kind == KUBO_FILES_CP ||
-				  t->op.kind == KUBO_FILES_RM;
+	bool ends_it = t->op.kind == KUBO_PIN_LIST || t->op.kind == KUBO_REPO_GC || t->reader;
+	const bool has_no_lines = t->op.kind == KUBO_FILES_CP || t->op.kind == KUBO_FILES_RM;
 	/* Their lines have the cause of a failure, and their trailer only a summary. */
 	const bool sums_up = t->op.kind == KUBO_REPO_GC || t->op.kind == KUBO_REPO_VERIFY;
 
@@ -434,7 +431,7 @@ bool transfer_finish(struct transfer *t, long status, CURLcode result)
 		if (kubo_status_is_refusal(status))
 			name_refused_command(t);
 	}
-	if (t->op.kind == KUBO_DAG_EXPORT && !transfer_export_judge(t)) {
+	if (t->reader && !transfer_export_judge(t)) {
 		transfer_prepare(t);
 		return false;
 	}

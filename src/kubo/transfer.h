@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "kubo/dag_reader.h"
 #include "kubo/kubo_ops.h"
 #include "kubo/lines.h"
 #include "kubo/reply.h"
@@ -85,13 +86,13 @@ struct transfer {
 	struct buf url, error_body;
 	uint64_t received; /* bytes of the body */
 	unsigned taken;    /* pins of reply.pins given out already */
-	bool dag;          /* STAT: asks by dag/stat; DAG_EXPORT: reads the failed block alone */
+	bool dag;          /* STAT: asks by dag/stat */
 	bool throttled;    /* DAG_EXPORT, PIN_LIST: libcurl is paused until ready_us */
 	int64_t ready_us;  /* when the bytes so far are within the rate, or a list's pause ends */
-	struct buf
-		unsearched; /* of DAG_FIND: the end of the bytes so far, where a link may begin */
-	struct cid failed_link;         /* of DAG_EXPORT; empty: none was named */
-	const char *first_error;        /* of DAG_EXPORT, in mem */
+	struct dag_reader *reader;      /* of DAG_EXPORT and DAG_FIND; otherwise NULL */
+	const struct dag_read *read;    /* its last step */
+	bool drops_reply;               /* it needs no more of this request */
+	struct cid sought;              /* by DAG_FIND */
 	struct curl_slist body_headers; /* BLOCK_PUT: the content type, then the node's headers */
 	bool wants_taker;               /* a full part of a list is there */
 	bool queued;                    /* among the results */
@@ -117,8 +118,18 @@ void transfer_free(struct transfer *transfer); /* NULL is fine */
 void transfer_trace_start(struct transfer *transfer, struct tracer *tracer);
 void transfer_trace_end(struct transfer *transfer);
 
-/* The steps of a DAG_EXPORT (transfer_export.c).  False: the bytes must wait for the rate limit. */
+/* Whether a dag_reader makes the requests of that kind. */
+static inline bool kubo_reads_dag(enum kubo_kind kind)
+{
+	return kind == KUBO_DAG_EXPORT || kind == KUBO_DAG_FIND;
+}
+
+/* The steps of a DAG_EXPORT or DAG_FIND (transfer_export.c). */
+void transfer_export_begin(struct transfer *transfer);
+/* False: the bytes must wait for the rate limit. */
 bool transfer_export_admits(struct transfer *transfer, size_t bytes);
+/* False: the rest of the reply is not needed. */
+bool transfer_export_take(struct transfer *transfer, struct slice bytes);
 /* False: the operation needs one request more. */
 bool transfer_export_judge(struct transfer *transfer);
 
@@ -131,6 +142,3 @@ bool transfer_take_body(struct transfer *transfer, long status, struct slice byt
 /* The request has ended: sets the outcome.  False: the operation needs one request more,
  * prepared already. */
 bool transfer_finish(struct transfer *transfer, long status, CURLcode result);
-
-/* Searches the next bytes of the CAR of a KUBO_DAG_FIND. */
-void transfer_export_search(struct transfer *t, struct slice bytes);

@@ -1,13 +1,11 @@
-/* Reads a DAG at a limited rate, and finds out why that failed. */
+/* Makes the calls of a dag_reader, at a limited rate. */
+#include <assert.h>
 #include <stdio.h>
 
+#include "base/rand.h"
 #include "kubo/transfer.h"
-#include "model/root_block.h"
 
 #define BURST_US (50 * US_PER_MS)
-
-/* Kubo's exporter has crashed, as it does on a sound block with a BLAKE3 digest of more than 32 bytes. */
-#define EXPORT_PANIC "internal error during CAR export"
 
 bool transfer_export_admits(struct transfer *t, size_t bytes)
 {
@@ -25,61 +23,88 @@ bool transfer_export_admits(struct transfer *t, size_t bytes)
 	return true;
 }
 
-static const char *text_of(const struct cid *cid, struct arena *mem)
+static struct cid parse(const char *text)
 {
-	char text[CID_TEXT_MAX];
+	struct cid cid;
+	const bool ok = cid_parse(slice_str(text), &cid, NULL, &(struct err){ 0 });
 
-	cid_text(cid, 0, text);
-	return arena_printf(mem, "%s", text);
+	assert(ok); /* kubo_start() has checked it */
+	return cid;
 }
 
-/* The walk's error cannot be trusted: it quotes keys of the content, and a corrupt block may fail in
- * its decoder before its hash is compared.  So the block is read again, alone and as raw bytes. */
+void transfer_export_begin(struct transfer *t)
+{
+	struct rand rand;
+
+	rand_init_system(&rand);
+	t->reader = dag_reader_new(&(struct dag_reader_options){ .root = parse(t->op.cid),
+								 .fetches = t->op.online,
+								 .by_blocks = t->op.by_blocks,
+								 .salt = rand_u64(&rand) });
+	if (t->op.kind == KUBO_DAG_FIND)
+		t->sought = parse(t->op.to_cid);
+	t->read = dag_reader_next(t->reader);
+	assert(t->read->kind == DAG_READ_CALL);
+}
+
+/* A search goes on after a block that fails. */
+static bool passes_block(struct transfer *t)
+{
+	const bool has_failed = t->read->kind == DAG_READ_FAILED;
+
+	if (t->op.kind != KUBO_DAG_FIND || (!has_failed && t->read->kind != DAG_READ_BLOCK))
+		return t->read->kind == DAG_READ_BLOCK;
+	t->done.found = slice_eq(cid_multihash(&t->read->block.cid), cid_multihash(&t->sought));
+	if (has_failed)
+		dag_reader_skip(t->reader);
+	return !t->done.found;
+}
+
+static void advance(struct transfer *t)
+{
+	do
+		t->read = dag_reader_next(t->reader);
+	while (passes_block(t));
+	t->drops_reply = t->read->kind != DAG_READ_INPUT;
+}
+
+bool transfer_export_take(struct transfer *t, struct slice bytes)
+{
+	if (t->op.kind == KUBO_DAG_EXPORT)
+		t->done.check.bytes += bytes.len;
+	buf_add_slice(dag_reader_input(t->reader), bytes);
+	advance(t);
+	return !t->drops_reply;
+}
+
+/* Any other failure ends the operation. */
+static bool is_for_reader(const struct transfer *t)
+{
+	if (t->done.http_status == 200 && dag_reader_is_exporting(t->reader))
+		return true;
+	return t->done.outcome == KUBO_OK || t->trailer[0] || t->done.http_status == 500;
+}
+
 bool transfer_export_judge(struct transfer *t)
 {
 	struct kubo_done *done = &t->done;
-	const bool is_kubos = t->trailer[0] || done->http_status == 500;
-	struct cid block = t->failed_link, raw;
 
-	done->check.bytes += t->received;
-	if (t->dag) {
-		if (done->outcome == KUBO_OK) {
-			done->outcome = KUBO_UNKNOWN;
-			(void)snprintf(done->text, sizeof(done->text), "%s", t->first_error);
-		} else if (done->outcome == KUBO_UNKNOWN && is_kubos &&
-			   !strstr(done->text, EXPORT_PANIC)) {
-			done->outcome = KUBO_NOT_LOCAL;
-			done->check.unreadable = true;
-		}
+	if (!t->drops_reply && !is_for_reader(t))
 		return true;
+	if (!t->drops_reply) {
+		dag_reader_end_call(t->reader, done->outcome == KUBO_OK ? NULL : done->text);
+		advance(t);
 	}
-	if (done->outcome == KUBO_OK || !is_kubos)
-		return true;
-	if (block.len == 0 && !cid_parse(slice_str(t->op.cid), &block, NULL, &(struct err){ 0 })) {
-		done->outcome = KUBO_BAD_REQUEST;
-		return true;
+	assert(t->read->kind != DAG_READ_INPUT);
+	done->outcome = KUBO_OK;
+	done->text[0] = 0;
+	if (t->read->kind == DAG_READ_FAILED && t->op.kind == KUBO_DAG_EXPORT) {
+		done->outcome = t->read->outcome;
+		done->check.unreadable = t->read->is_unreadable;
+		(void)snprintf(done->text, sizeof(done->text), "%s", t->read->text);
 	}
-	raw = root_block_raw(&block);
-	done->check.block = text_of(&block, t->mem);
-	t->first_error = arena_printf(t->mem, "%s", done->text);
-	t->op.cid = text_of(&raw, t->mem);
-	t->op.online = false;
-	t->dag = true;
-	return false;
-}
-
-/* dag-pb and dag-cbor hold a link as the bytes of its CID. */
-void transfer_export_search(struct transfer *t, struct slice bytes)
-{
-	struct buf *window = &t->unsearched;
-	struct cid link;
-
-	if (t->done.found || !cid_parse(slice_str(t->op.to_cid), &link, NULL, &(struct err){ 0 }))
-		return;
-	buf_add_slice(window, bytes);
-	if (window->len < link.len)
-		return;
-	t->done.found = memmem(window->ptr, window->len, link.bytes, link.len) != NULL;
-	memmove(window->ptr, window->ptr + window->len - link.len, link.len);
-	window->len = link.len;
+	if (done->outcome == KUBO_NOT_LOCAL || done->outcome == KUBO_CORRUPT)
+		done->check.block =
+			arena_printf(t->mem, "%s", cid_string(&t->read->block.cid).text);
+	return t->read->kind != DAG_READ_CALL;
 }

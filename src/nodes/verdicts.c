@@ -96,17 +96,9 @@ static struct node_result judge_import(const struct judge *j, const char **impor
 /* NULL if the proxy, or the lack of one, passes everything on. */
 static const char *proxy_fault(const struct judge *j)
 {
-	const struct batch_call *late = &j->facts->replies[PROBE_LATE_ERROR];
-
 	if (error_of(j, PROBE_LARGE_BODY)->code == ERR_DENIED)
 		return arena_printf(j->mem, "%s cannot take an upload of 2 MiB: %s.", j->peer,
 				    error_of(j, PROBE_LARGE_BODY)->text);
-	if (late->err.code == ERR_NONE)
-		return arena_printf(
-			j->mem,
-			"%s is behind a proxy that drops HTTP trailers, so a scrub takes "
-			"damaged copies for intact.",
-			j->peer);
 	return NULL;
 }
 
@@ -154,10 +146,9 @@ static struct node_result judge_commands(const struct judge *j)
 			"Allow these commands in AllowedPaths of API.Authorizations and restart "
 			"Kubo, or allow them in the proxy.");
 	if (proxy)
-		return result(
-			VERDICT_FAILED, proxy,
-			"Use a proxy that passes on large bodies and trailers; the manual's page "
-			"\"Checking nodes\" has a configuration.");
+		return result(VERDICT_FAILED, proxy,
+			      "Use a proxy that passes on large bodies; the manual's page "
+			      "\"Checking nodes\" has a configuration.");
 	return unanswered ? not_checked(j, unanswered) : judge_optional_commands(j);
 }
 
@@ -207,12 +198,12 @@ static struct node_result judge_hash_on_read(const struct judge *j)
 		return not_checked(j, PROBE_HASH_ON_READ);
 	if (json_is_true(setting(j, PROBE_HASH_ON_READ)))
 		return result(VERDICT_OK, NULL, NULL);
-	return result(
-		VERDICT_FAILED,
-		arena_printf(j->mem,
-			     "%s would serve a corrupt block, because Datastore.HashOnRead is off.",
-			     j->peer),
-		"Run `ipfs config --json Datastore.HashOnRead true` and restart Kubo.");
+	return result(VERDICT_FAILED,
+		      arena_printf(j->mem,
+				   "%s would give other peers a corrupt block, because "
+				   "Datastore.HashOnRead is off.",
+				   j->peer),
+		      "Run `ipfs config --json Datastore.HashOnRead true` and restart Kubo.");
 }
 
 static struct node_result judge_storage_max(const struct judge *j)

@@ -20,7 +20,7 @@ static void answer(struct batch_call *call, enum err_code code, const char *text
 
 static void answer_as_a_sound_node(struct batch_call *calls)
 {
-	static const char *const replies[PROBE_LATE_ERROR] = {
+	static const char *const replies[PROBE_LARGE_BODY] = {
 		[PROBE_VERSION] = "{\"Version\":\"0.43.2\"}",
 		[PROBE_REPO] = "{\"RepoSize\":1000000000000,\"StorageMax\":2000000000000}",
 		[PROBE_HASH_ON_READ] = "{\"Value\":true}",
@@ -112,8 +112,6 @@ static void one_reply_changes_one_result(void **state UNUSED)
 		  .check = NODE_CHECK_COMMANDS,
 		  .verdict = VERDICT_NOTE,
 		  .says = "refuses files/cp, so" },
-		{ PROBE_LATE_ERROR, ERR_NONE, "car", NODE_CHECK_COMMANDS, VERDICT_FAILED,
-		  "trailers" },
 		{ PROBE_LARGE_BODY, ERR_DENIED, "413", NODE_CHECK_COMMANDS, VERDICT_FAILED, "413" },
 		{ PROBE_COMMANDS, ERR_DENIED, DENIED, NODE_CHECK_COMMANDS, VERDICT_FAILED,
 		  "Node 2 refuses add: RPC Access Denied" },

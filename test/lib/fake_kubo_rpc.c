@@ -5,6 +5,8 @@
 #include <string.h>
 
 #include "base/alloc.h"
+#include "kubo/self_tests.h"
+#include "lib/fake_blocks.h"
 #include "lib/fake_kubo_node.h"
 
 #define HEADERS                                                               \
@@ -340,16 +342,36 @@ static void stat(struct fake_rpc *rpc, struct fake_answer *answer, struct buf *o
 	}
 }
 
-/* How root_block_parent() of a test block begins (kubo/self_tests.h). */
-#define TEST_PARENT_PREFIX "bafyqasub3avfqriaafkrgq"
-
-/* It has every block intact, but for the test blocks of other nodes. */
-static void dag_export(struct fake_rpc *rpc UNUSED, struct fake_answer *answer, struct buf *out)
+static void answer_bytes(struct buf *out, struct slice bytes)
 {
-	if (slice_starts_with(slice_str(answer->cid), TEST_PARENT_PREFIX))
+	buf_printf(out, "HTTP/1.1 200 OK\r\n" HEADERS "Content-Length: %zu\r\n\r\n", bytes.len);
+	buf_add_slice(out, bytes);
+}
+
+/* It has every block intact that the test has named, and no test block of another node. */
+static void block_get(struct fake_rpc *rpc UNUSED, struct fake_answer *answer, struct buf *out)
+{
+	struct slice block;
+
+	if (slice_starts_with(slice_str(answer->cid), TEST_BLOCK_PREFIX))
 		answer_failure(out, "block was not found locally (offline)");
+	else if (fake_block_find(answer->cid, &block))
+		answer_bytes(out, block);
 	else
-		answer_json(out, "a CAR\n");
+		answer_page(out, 501, "the fake node does not know the bytes of this block");
+}
+
+/* An export that ends early is followed by reads of single blocks. */
+static void dag_export(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED,
+		       struct buf *out)
+{
+	answer_bytes(out, SLICE_LIT(""));
+}
+
+/* No block has links. */
+static void dag_get(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED, struct buf *out)
+{
+	answer_bytes(out, SLICE_LIT("\x80"));
 }
 
 static void block_put(struct fake_rpc *rpc UNUSED, struct fake_answer *answer UNUSED,
@@ -421,6 +443,7 @@ static const struct command {
 	{ "version", version },       { "repo/stat", repo_stat },
 	{ "repo/gc", repo_gc },       { "swarm/connect", swarm_connect },
 	{ "dag/export", dag_export }, { "block/put", block_put },
+	{ "block/get", block_get },   { "dag/get", dag_get },
 	{ "files/cp", change_mfs },   { "files/rm", change_mfs },
 };
 
@@ -703,9 +726,6 @@ void fake_rpc_serve(struct fake_rpc *rpc, struct slice head, struct fake_answer 
 			    "configuration.");
 	} else if (strstr(answer->target, "?offline=check")) {
 		answer_page(out, 400, "could not convert value \"check\" to type \"bool\"");
-	} else if (strstr(answer->target, "dag/export?offline=true&arg=bafyq")) {
-		answer_page(out, 500,
-			    "block was not found locally (offline)"); /* see kubo/probes.c */
 	} else if (strstr(answer->target, "?timeout=5s&")) {
 		/* See kubo/self_tests.c.  The faults here stand for those of content, such as a missing provider. */
 		answer_json(out, "{}\n");

@@ -10,7 +10,7 @@ test('fake_kubo', executable('fake_kubo_test', 'fake_kubo_test.c',
   dependencies: [fake_kubo, cmocka]), suite: 'unit')
 
 # A node over HTTP, for load tests and misbehaviour.
-fake_kubo_server = executable('fake_kubo_server', 'fake_kubo_server.c', 'fake_kubo_rpc.c',
+fake_kubo_server = executable('fake_kubo_server', 'fake_kubo_server.c', 'fake_kubo_rpc.c', 'fake_blocks.c',
   include_directories: test_inc, dependencies: fake_kubo)
 
 kubo_server = declare_dependency(

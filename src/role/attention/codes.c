@@ -270,8 +270,8 @@ static const struct attention_kind kinds[ATTENTION_CODES] = {
 	[ATTENTION_NODES_HASH_ON_READ_OFF] = {
 		.name = "nodes_hash_on_read_off",
 		.severity = SEVERITY_WARNING,
-		.one = "node may serve corrupt blocks, because Datastore.HashOnRead is off.",
-		.many = "nodes may serve corrupt blocks, because Datastore.HashOnRead is off.",
+		.one = "node may give other peers corrupt blocks, because Datastore.HashOnRead is off.",
+		.many = "nodes may give other peers corrupt blocks, because Datastore.HashOnRead is off.",
 		.command = "pinfold node check",
 	},
 	[ATTENTION_NODES_DEFAULT_STORAGE_MAX] = {

@@ -302,6 +302,7 @@ static void node_down(struct node *node, const char *reason)
 	if (node->state != NODE_DOWN) {
 		log_warn("%s is down: %s", node->options.kubo.url, reason);
 		node->news = node->peer_no > 0;
+		scrub_note_outage(&node->scrub);
 	}
 	/* A URL that was never in use is listed as unreached from now on. */
 	if (node->state == NODE_DUPLICATE && node->last_seen == 0)

@@ -140,7 +140,6 @@ struct task_action task_decide(struct task *task, const struct task_event *event
 const char *task_block_damage(const struct kubo_done *check, struct arena *mem);
 
 #define REPAIR_STILL_US US_PER_S /* a repair is looked at so often */
-#define READ_BREAKS     "reading it breaks the connection to Kubo each time" /* as a damage */
 
 /* The node is gone or going: nothing was learned of the CID. */
 static inline bool node_trouble(enum kubo_outcome outcome)

@@ -95,10 +95,8 @@ void machine_after_repair(struct task *t, struct move *m)
 		!is_damaged && !m->done->check.block && !has_outcome(m, KUBO_CANCELED);
 
 	t->attempt.had_request = false;
-	/* Only the last of several breaks in a row comes here, and each may have crashed Kubo. */
+	/* Only the last of several breaks in a row comes here.  They are no evidence of damage. */
 	if (node_trouble(m->done->outcome)) {
-		if (!is_damaged)
-			machine_mark_damaged(t, m, READ_BREAKS);
 		give_up(t, m, m->done->text);
 		return;
 	}

@@ -13,8 +13,7 @@
 #define COPY_BYTES_MIN   (UINT64_C(256) << 10) /* what a copy counts against the rate */
 #define YIELD_DIVISOR    10
 #define TROUBLES_MAX     3
-#define SAME_PLACE_BYTES (UINT64_C(16) << 20) /* what buffers may hold when Kubo exits */
-#define ORDERS_MAX       1000                 /* of one node */
+#define ORDERS_MAX       1000 /* of one node */
 #define OWNER_ORDERS_MAX 100
 
 struct cid_string scrub_target(const struct cid *cid, enum pin_mode mode)
@@ -81,6 +80,7 @@ static bool read_blocks(struct node *node, struct scrub_reader *reader, struct e
 	return node_call(node,
 			 (struct kubo_op){ .kind = KUBO_DAG_EXPORT,
 					   .cid = scrub_target(&reader->of.cid, reader->mode).text,
+					   .by_blocks = reader->troubles > 0,
 					   .bytes_per_s =
 						   is_urgent(node, reader) ? 0 : node->scrub.rate },
 			 &reader->op, err);
@@ -137,15 +137,16 @@ static bool report(struct node *node, const struct bus_msg *msg, enum copy_check
 	return node_report_copy(node, msg->cid, c, err);
 }
 
-/* The damage that the last call of a check has found; NULL: none.  A read that fails again and again
- * names no block, but the copy serves nobody. */
+/* The damage that the last call of a check has found; NULL: none.  A broken connection says nothing about a
+ * copy.  But a damaged table of pebbleds makes Kubo exit whenever one block is read, even alone. */
 static const char *damage_of(struct node *node, const struct scrub_reader *reader,
 			     const struct kubo_done *done)
 {
 	if (done->kind == KUBO_PIN_LS)
 		return done->outcome == KUBO_NOT_PINNED ? "the node has lost the pin" : NULL;
-	if (node_trouble(done->outcome) && !reader->breaks_anywhere)
-		return READ_BREAKS;
+	if (node_trouble(done->outcome) && reader->outages == TROUBLES_MAX - 1 &&
+	    done->check.bytes == reader->broke_at)
+		return "Kubo exits whenever it reads one of its blocks";
 	if (done->outcome == KUBO_STALLED || done->outcome == KUBO_TIMED_OUT)
 		return reader->was_skipped ? "reading it has timed out twice" : NULL;
 	if (!done->check.block)
@@ -501,17 +502,19 @@ static bool step_queue(struct node *node, struct err *err)
 /* True if the export is to be repeated.  That waits for a heartbeat, so an outage breaks it only once. */
 static bool note_break(struct node *node, struct scrub_reader *reader, uint64_t bytes)
 {
-	const uint64_t apart =
-		bytes > reader->broke_at ? bytes - reader->broke_at : reader->broke_at - bytes;
-
 	node->troubled = true;
 	node->heartbeat_at = 0;
-	reader->breaks_anywhere |= reader->troubles > 0 && apart > SAME_PLACE_BYTES;
-	reader->broke_at = bytes;
 	if (++reader->troubles == TROUBLES_MAX)
 		return false;
+	reader->broke_at = bytes;
 	reader->again_at = node_soon_us(node);
 	return true;
+}
+
+void scrub_note_outage(struct scrub *s)
+{
+	for (struct scrub_reader *r = s->readers; r < s->readers + SCRUB_READERS; r++)
+		r->outages += r->again_at != 0;
 }
 
 /* A crash of Kubo breaks all exports.  They are repeated one at a time, to find the one that causes it. */

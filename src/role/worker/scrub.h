@@ -1,7 +1,7 @@
 /*
  * scrub.h -- reads the blocks of a node's copies, to find those that are missing or corrupt.
  *
- * Kubo checks the hashes while it exports a DAG, and the worker discards the bytes.  A round reads one
+ * kubo/dag_reader.h verifies the blocks, and the worker discards them.  A round reads one
  * copy at a time in the background.  Checks that somebody has ordered run beside it, one for each
  * owner.  All share the node's rate, of which they use a tenth while the node fetches.  One more reader
  * serves read_queue.h, and has no limit.
@@ -33,8 +33,8 @@ struct scrub_reader {
 	bool may_be_dag;       /* it is direct, and its root may have links */
 	bool was_skipped;      /* by its last check */
 	unsigned troubles;     /* exports that broke off */
-	uint64_t broke_at;     /* bytes that the last of them had read */
-	bool breaks_anywhere;  /* they have not all ended at the same place */
+	unsigned outages;      /* of the node, each after one of them */
+	uint64_t broke_at;     /* bytes that the last repeated one had read */
 	int64_t again_at;      /* mono; when the export is repeated; 0: it is not */
 };
 
@@ -80,6 +80,9 @@ void scrub_note_corrupt(struct node *node, bool has_corrupt);
 
 /* Records how many corrupt blocks the node has now.  Those that were not known add to its lasting count. */
 void scrub_count_corrupt(struct node *node, uint64_t present);
+
+/* The node has stopped answering. */
+void scrub_note_outage(struct scrub *scrub);
 
 /* Starts the calls that are due; lowers *due_us to when it must be called again. */
 bool scrub_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;

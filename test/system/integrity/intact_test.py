@@ -192,7 +192,7 @@ class Pebble(OnKubo):
 
         until(replaced, "another node has a copy", patience=300, every=1)
         self.assert_whole(spare, root, data)
-        self.assertIn("is damaged: reading it breaks", p.log.read_text())
+        self.assertIn("is damaged: Kubo exits whenever", p.log.read_text())
 
 
 class RemoteRepairs(Repairs):

@@ -1,16 +1,15 @@
 #!/usr/bin/env python3
 """Nodes whose credentials or reverse proxy refuse what Pinfold needs, on real Kubo."""
 
-import contextlib
 import json
 import random
-import socket
 import subprocess
 
 import servers
 from distributed import Worker
 from manual_examples import examples
-from servers import end_process, free_port, until
+from node_proxies import start_nginx, start_proxy
+from servers import until
 
 SECRET = "bearer:letmein"
 
@@ -77,27 +76,7 @@ class Credentials(OneNode):
 
 class BehindProxies(OneNode):
     def nginx(self, site):
-        home = self.dir / self._testMethodName
-        kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
-        paths = "".join(f"{kind}_temp_path {home}/{kind};" for kind in kinds)
-        return self.proxy(["/usr/sbin/nginx", "-e", "stderr", "-c"],
-                          f"daemon off; master_process off; pid {home}/pid; error_log stderr warn; events {{}} "
-                          f"http {{ access_log off; {paths} server {{ listen 127.0.0.1:5002; {site} }} }}")
-
-    def proxy(self, command, configuration):
-        """Runs a proxy whose configuration has it listen on 5002 in front of 5001, and gives its URL."""
-        port, file = free_port(), self.dir / self._testMethodName / "proxy.conf"
-        file.parent.mkdir()
-        file.write_text(configuration.replace(":5002", f":{port}").replace(":5001", f":{self.node.port}"))
-        self.addCleanup(end_process, subprocess.Popen([*command, file]))
-
-        def listens():
-            with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)):
-                return True
-            return False
-
-        until(listens, "the proxy listens")
-        return f"http://127.0.0.1:{port}"
+        return start_nginx(self, self.node, site)
 
     def test_a_body_limit_fails_the_upload_once(self):
         url = self.nginx("location / { proxy_pass http://127.0.0.1:5001; }")
@@ -114,11 +93,10 @@ class BehindProxies(OneNode):
         add = ["add", "-r", self.files(5, 7_000_000)]
         p.cli(*add)
         self.assert_fails_once(p, [*add, "--chunker", "buzhash"], "refuses add", "proxy_request_buffering")
-        self.assertIn("drops HTTP trailers", p.cli("peer", "check", code=1).stdout)
 
     def test_the_configuration_of_the_manual_works(self):
         (configuration,) = examples("operating/kubo.md", "haproxy")
-        p = self.serve(self.proxy(["/usr/sbin/haproxy", "-db", "-f"], configuration))
+        p = self.serve(start_proxy(self, self.node, ["/usr/sbin/haproxy", "-db", "-f"], configuration))
         files = self.files(5, 7_000_000)
         pin = json.loads(p.cli("add", "--json", "--wait", "-r", files).stdout)["id"]
         p.cli("get", pin, "-o", self.dir / "copy")

@@ -7,6 +7,7 @@ Environment: PINFOLD_PROGRAM, FAKE_KUBO_SERVER (set by meson), TEST_KEEP (keep a
 import atexit
 import base64
 import contextlib
+import fcntl
 import hashlib
 import http.client
 import json
@@ -81,9 +82,17 @@ def free_port(count=1):
             return first
 
 
+# The blocks that fake nodes serve; see test/lib/fake_blocks.h.
+_blocks = os.memfd_create("blocks")
+fcntl.fcntl(_blocks, fcntl.F_SETFL, os.O_APPEND)
+os.environ["FAKE_KUBO_BLOCKS"] = f"/proc/{os.getpid()}/fd/{_blocks}"
+
+
 def cid_of(data, codec=0x55):
-    """CIDv1 sha2-256 in base32 of bytes or text; raw unless told otherwise."""
+    """CIDv1 sha2-256 in base32 of bytes or text; raw unless told otherwise.  Fake nodes then know a small block."""
     data = data if isinstance(data, bytes) else str(data).encode()
+    if len(data) <= 4096:
+        os.write(_blocks, len(data).to_bytes(4, "big") + data)
     made = bytes([1, codec, 0x12, 0x20]) + hashlib.sha256(data).digest()
     return "b" + base64.b32encode(made).decode().lower().rstrip("=")
 
