@@ -1,7 +1,34 @@
 /* What downloads and the gateway decode: a host and a path, a Range, and the replies of a node. */
 #include "content/byte_range.h"
 #include "fuzz_target.h"
+#include "role/api/ipfs_gateway/conditions.h"
+#include "role/api/ipfs_gateway/format.h"
+#include "role/api/ipfs_gateway/media_type.h"
 #include "role/api/ipfs_gateway/target.h"
+
+static void read_request(struct slice query, struct slice header, struct arena *mem)
+{
+	const struct http_header accept = { .name = SLICE_LIT("Accept"), .value = header };
+	const struct http_request req = {
+		.mem = mem, .query = query, .headers = &accept, .n_headers = 1
+	};
+	const struct file_conditions conditions = { .if_none_match = query,
+						    .if_range = query,
+						    .range = header };
+	const struct byte_range range = file_conditions_apply(&conditions, "\"a\"", 1, 1000, mem);
+	const struct gateway_form form = gateway_form_of(&req);
+	struct download_part part;
+
+	assert(range.offset <= 1000 && range.length <= 1000 - range.offset);
+	assert(!strpbrk(gateway_form_query(&form, &req), "\r\n"));
+	assert(!strpbrk(gateway_disposition("inline", query, mem), "\r\n"));
+	(void)gateway_car_of(&form, &req, &(struct dag_node){ .type = DAG_FILE, .size = 1000 },
+			     &part);
+	assert(part.scope != CAR_SCOPE_ENTITY ||
+	       (part.length > 0 && part.offset + part.length <= 1000));
+	assert(media_type_extension(query).len <= query.len);
+	(void)media_type_of(header, header.len);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -15,6 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct err err;
 
 	assert(range.offset <= 1000 && range.length <= 1000 - range.offset);
+	read_request(host, path, mem);
 	if (gateway_target_parse(host, path, "gw.test", mem, &target)) {
 		const char *closed = arena_printf(mem, "%.*s/", SLICE_FMT(target.dag_path));
 

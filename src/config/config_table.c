@@ -536,7 +536,7 @@ const struct option_row option_rows[] = {
 	    .help = "Take the host from X-Forwarded-Host if the request comes from one of "
 		    "auth.trusted_proxies."),
 	ROW("gateway.cache", SIZE, gateway.cache, "64MiB", "0", "1TiB",
-	    .help = "Memory for replies of up to 512 KiB from nodes with Datastore.HashOnRead. 0: "
+	    .help = "Memory for replies of up to 512 KiB, and for the blocks of directories. 0: "
 		    "no cache."),
 	INT("gateway.max_concurrent", gateway.max_concurrent, "256", "1", "1024",
 	    "Gateway requests that run at once on this server. Further ones wait. At most half are "

@@ -1,5 +1,7 @@
 #include "content/block_source.h"
 
+#include <assert.h>
+
 #include "dag/block_hash.h"
 #include "dag/unixfs.h"
 #include "kubo/classify.h"
@@ -128,12 +130,12 @@ static bool recall(struct block_source *s, const struct cid *cid, bool whole, st
 /* ---- the current holder ---- */
 
 /* Takes the stream's next block if it is `cid`.  A stream that has ended is closed. */
-static bool take_from(struct block_stream *stream, const struct cid *cid, struct slice *out,
-		      bool *taken, struct err *err)
+static bool take_from(struct block_source *s, struct block_stream *stream, const struct cid *cid,
+		      struct slice *out, bool *taken, struct err *err)
 {
 	const struct car_block *next = NULL;
 
-	if (stream->call && !block_stream_peek(stream, &next, err))
+	if (stream->reader && !block_stream_peek(stream, s->failover.link, &next, err))
 		return false;
 	*taken = next && cid_eq(&next->cid, cid);
 	if (*taken) {
@@ -148,30 +150,22 @@ static bool take_from(struct block_stream *stream, const struct cid *cid, struct
 static bool take_streamed(struct block_source *s, const struct cid *cid, struct slice *out,
 			  bool *taken, struct err *err)
 {
-	if (!take_from(&s->inner, cid, out, taken, err))
-		return false;
-	if (*taken || take_from(&s->outer, cid, out, taken, err))
-		return true;
-	block_stream_close(&s->outer);
-	return s->outer_waited && err->code == ERR_UNAVAILABLE;
+	return take_from(s, &s->inner, cid, out, taken, err) &&
+	       (*taken || take_from(s, &s->outer, cid, out, taken, err));
 }
 
 static bool export_from(struct block_source *s, const struct cid *cid, struct slice *out,
 			struct err *err)
 {
-	struct block_stream *stream = s->outer.call ? &s->inner : &s->outer;
+	struct block_stream *stream = s->outer.reader ? &s->inner : &s->outer;
 	CLEANUP(buf_free) struct buf copy = { 0 };
 	bool taken;
 
-	s->outer_waited = stream == &s->inner;
 	block_stream_close(stream);
-	if (!block_stream_open(stream, s->failover.link, cid, err) ||
-	    !take_from(stream, cid, out, &taken, err))
+	block_stream_open(stream, (struct dag_reader_options){ .root = *cid });
+	if (!take_from(s, stream, cid, out, &taken, err))
 		return false;
-	/* Some versions of Kubo leave inline blocks out. */
-	if (!taken)
-		return take_inline(s, cid, out) ||
-		       err_set(err, ERR_UNAVAILABLE, "its CAR does not begin with its root");
+	assert(taken);
 	if (is_leaf(cid, *out)) {
 		buf_add_slice(&copy, *out);
 		*out = keep(s, cid, &copy);
@@ -179,30 +173,18 @@ static bool export_from(struct block_source *s, const struct cid *cid, struct sl
 	return true;
 }
 
-/* Only an export has Kubo check a hash that is unknown here. */
 static bool read_alone(struct block_source *s, const struct cid *cid, struct slice *out,
 		       struct err *err)
 {
 	CLEANUP(buf_free) struct buf block = { 0 };
-	struct block_stream stream = { 0 };
-	bool ok, taken = false;
 
-	if (block_can_check(cid)) {
-		ok = taken = block_read(s->failover.link, cid, &block, err);
-	} else {
-		ok = block_stream_open(&stream, s->failover.link, cid, err) &&
-		     take_from(&stream, cid, out, &taken, err);
-		if (taken)
-			buf_add_slice(&block, *out);
-		block_stream_close(&stream);
-	}
-	if (!taken)
-		return ok && err_set(err, ERR_UNAVAILABLE, "its CAR does not begin with its root");
+	if (!block_read(s->failover.link, cid, &block, err))
+		return false;
 	*out = keep(s, cid, &block);
 	return true;
 }
 
-/* An export may fail at another block than the wanted one, so only a read of that block decides. */
+/* A stream may have failed at another block than the wanted one. */
 static bool read_after_export(struct block_source *s, const struct cid *cid, struct slice *out,
 			      struct err *err)
 {
@@ -225,7 +207,7 @@ static bool get_from_holder(struct block_source *s, const struct cid *cid, bool 
 		return true;
 	if (!whole)
 		return read_alone(s, cid, out, err);
-	return export_from(s, cid, out, err) || read_after_export(s, cid, out, err);
+	return export_from(s, cid, out, err);
 }
 
 static bool get_from_any(struct block_source *s, const struct cid *cid, bool whole,
@@ -248,11 +230,29 @@ bool block_source_preview(struct block_source *s, const struct cid *cid, struct 
 {
 	if (!begin_block(s, cid, err))
 		return false;
-	s->outer_waited = true;
 	while (!recall(s, cid, false, out) && !read_alone(s, cid, out, err))
 		if (!fail_over_for(s, cid, err))
 			return false;
 	return true;
+}
+
+bool block_source_next(struct block_source *s, struct block_stream *stream,
+		       const struct car_block **out, struct err *err)
+{
+	failover_rewind(&s->failover);
+	if (!block_source_link(s, err))
+		return false;
+	while (!block_stream_peek(stream, s->failover.link, out, err)) {
+		const struct cid *wanted = dag_reader_wanted(stream->reader);
+
+		if (wanted &&
+		    !fail_over_for(s, wanted, err)) /* else only the end of a reply is lost */
+			return false;
+	}
+	if (!*out)
+		return true;
+	block_stream_pop(stream);
+	return block_source_screen(s, &(*out)->cid, err);
 }
 
 static bool measure(struct block_source *s, const struct cid *cid, uint64_t *size, struct err *err)

@@ -5,13 +5,14 @@
  * block is replaced by the next one, which is asked only for the subtrees that are still needed.  A block
  * that no holder has fails alone: the caller may go on with others (rule R20).
  *
- * A depth-first walk takes one export.  Kubo leaves a repeated subtree out, so that is read by a second
- * export while the first one waits.  Leaves that were needed twice are kept for further repetitions.
+ * A depth-first walk takes one stream.  That leaves a repeated subtree out, which is read by a second
+ * stream while the first one waits.  Leaves that were needed twice are kept for further repetitions.
  */
 #pragma once
 
 #include "base/map.h"
 #include "content/block_stream.h"
+#include "content/fair_cache.h"
 #include "content/holders.h"
 #include "content/leaf_stream.h"
 #include "service/deny.h"
@@ -26,7 +27,8 @@ enum content_fault { /* the cause of a failure; the error's text is for the tena
 
 struct block_source {
 	struct failover failover;
-	struct store *store; /* has the deny list; NULL if that is not in use */
+	struct store *store;            /* has the deny list; NULL if that is not in use */
+	struct fair_cache *directories; /* keeps their blocks for dag_lookup(); may be NULL */
 	enum content_fault fault;
 	struct cid
 		missing; /* with CONTENT_ABSENT, the block if it is known; otherwise its `len` is 0 */
@@ -34,8 +36,7 @@ struct block_source {
 	/* Private, and zeroed at first. */
 	struct deny_batch deny;
 	struct block_stream outer, inner;
-	bool outer_waited; /* for `inner`, so its connection may have timed out */
-	struct map kept;   /* struct buf by CID */
+	struct map kept; /* struct buf by CID */
 	size_t kept_bytes;
 	struct cid inlined; /* holds the last inline block */
 	struct leaf_stream leaves;
@@ -54,6 +55,11 @@ bool block_source_get_part(struct block_source *s, const struct cid *file,
 /* The same for a block that will be asked for again in its turn.  It does not advance an export. */
 bool block_source_preview(struct block_source *s, const struct cid *cid, struct slice *out,
 			  struct err *err) MUST_CHECK;
+
+/* Takes the next block of the caller's stream; *out is NULL after the last.  No other function may be called while that
+ * stream is open. */
+bool block_source_next(struct block_source *s, struct block_stream *stream,
+		       const struct car_block **out, struct err *err) MUST_CHECK;
 
 /* Only the size of a block.  It is read and verified only on a damaged copy. */
 bool block_source_measure(struct block_source *s, const struct cid *cid, uint64_t *size,

@@ -3,136 +3,137 @@
 #include <assert.h>
 #include <stdio.h>
 
-#include "dag/block_hash.h"
-#include "model/root_block.h"
+#include "base/rand.h"
 
-static bool open_call(struct node_link *link, const char *name, const struct cid *cid,
-		      struct node_call **out, struct err *err)
+#define SILENT_STEPS_MAX 5
+
+void block_stream_open(struct block_stream *s, struct dag_reader_options options)
 {
-	char text[CID_TEXT_MAX], command[CID_TEXT_MAX + 64];
+	struct rand rand;
 
-	cid_text(cid, 0, text);
-	(void)snprintf(command, sizeof(command), "%s&arg=%s", name, text);
+	assert(!s->reader);
+	rand_init_system(&rand);
+	options.salt = options.only_root ? 0 : rand_u64(&rand);
+	s->reader = dag_reader_new(&options);
+}
+
+static bool open_call(struct block_stream *s, struct node_link *link, const char *command,
+		      struct err *err)
+{
+	node_call_free(TAKE(s->call));
+	s->silent_steps = SILENT_STEPS_MAX; /* until its first bytes */
 	return node_call_open(
-		link, &(struct kubo_request){ .command = command, .idle_us = CONTENT_IDLE_US }, out,
-		err);
+		link, &(struct kubo_request){ .command = command, .idle_us = CONTENT_IDLE_US },
+		&s->call, err);
 }
 
-/* The blocks are pinned, so an error that Kubo does not explain otherwise comes from decoding one. */
-static bool step_call(struct node_call *call, struct buf *reply, bool *done, struct err *err)
+/* An export also breaks when its reader pauses for too long.  A silent node is not asked again. */
+static bool is_for_reader(const struct block_stream *s, const struct err *err)
 {
-	struct kubo_step step = { .last = true, .wait_us = US_PER_S, .reply = reply };
-	const bool ok = node_call_step(call, &step, err);
-
-	*done = step.done;
-	if (!ok && err->code == ERR_INVALID && kubo_classify(500, err->text) == KUBO_UNKNOWN)
-		err->code = ERR_CORRUPT;
-	return ok;
+	if (err->code != ERR_UNAVAILABLE)
+		return err->code == ERR_INVALID;
+	return dag_reader_is_exporting(s->reader) && s->silent_steps < SILENT_STEPS_MAX;
 }
 
-static bool check_block(const struct cid *cid, struct slice block, struct err *err)
+static bool step_call(struct block_stream *s, struct err *err)
 {
-	char text[CID_TEXT_MAX];
+	struct buf *input = dag_reader_input(s->reader);
+	const size_t before = input->len;
+	struct kubo_step step = { .last = true, .wait_us = US_PER_S, .reply = input };
+	const bool ok = node_call_step(s->call, &step, err);
 
-	if (block_matches(cid, block))
-		return true;
-	cid_text(cid, 0, text);
-	err_set(err, ERR_CORRUPT, "its block %s does not match its hash", text);
-	err->cause = ERR_CAUSE_WRONG_HASH;
-	return false;
-}
-
-bool block_stream_open(struct block_stream *s, struct node_link *link, const struct cid *root,
-		       struct err *err)
-{
-	const char *command = s->skips_missing ? "dag/export?offline=true&local-only=true"
-					       : "dag/export?offline=true";
-
-	assert(!s->call);
-	if (!block_can_check(root) && !root_block_parent(root, &s->parent))
-		return err_set(err, ERR_TOO_MUCH,
-			       "a block has a hash that is too long to be checked");
-	return open_call(link, command, s->parent.len > 0 ? &s->parent : root, &s->call, err);
-}
-
-/* Kubo looks for a further block only after it has checked the last one. */
-static bool ends_at_missing_block(const struct block_stream *s)
-{
-	return s->failure.code == ERR_INVALID &&
-	       kubo_classify(500, s->failure.text) == KUBO_NOT_LOCAL;
-}
-
-/* Sets s->has_next if the bytes so far hold a block that can be trusted. */
-static bool take_block(struct block_stream *s, struct err *err)
-{
-	struct car_blocks before;
-
-	do {
-		before = s->car;
-		if (!car_blocks_take(&s->car, &s->next, &s->has_next, err))
-			return false;
-	} while (s->has_next && cid_eq(&s->next.cid, &s->parent));
-	if (!s->has_next)
-		return true;
-	if (block_can_check(&s->next.cid))
-		return check_block(&s->next.cid, s->next.data, err);
-	if (s->skips_missing) /* such an export is not known to check hashes */
-		return err_set(err, ERR_TOO_MUCH,
-			       "a partial CAR cannot be verified, because Pinfold lacks the hash "
-			       "function of a block");
-	s->has_next = s->done || car_blocks_has_rest(&s->car) || ends_at_missing_block(s);
-	if (!s->has_next)
-		s->car = before;
+	s->silent_steps = input->len > before ? 0 : s->silent_steps + 1;
+	if (!ok && !is_for_reader(s, err))
+		return false;
+	if (!ok || step.done) {
+		dag_reader_end_call(s->reader, ok ? NULL : exchange_error_text(err));
+		node_call_free(TAKE(s->call));
+	}
 	return true;
 }
 
-bool block_stream_peek(struct block_stream *s, const struct car_block **out, struct err *err)
+static bool fail_as_read(const struct dag_read *read, struct err *err)
 {
-	while (!s->has_next) {
-		if (!take_block(s, err))
-			return false;
-		if (s->has_next || s->done)
-			break;
-		if (s->failure.code != ERR_NONE) {
-			*err = s->failure;
-			return false;
-		}
-		if (!step_call(s->call, car_blocks_input(&s->car), &s->done, err))
-			s->failure = *err;
+	if (read->outcome == KUBO_CORRUPT) {
+		err_set(err, ERR_CORRUPT, "%s", read->text);
+		return err_because(err, ERR_CAUSE_WRONG_HASH);
 	}
-	*out = s->has_next ? &s->next : NULL;
-	return s->has_next || !car_blocks_has_rest(&s->car) ||
-	       err_set(err, ERR_UNAVAILABLE, "its CAR is truncated");
+	if (read->outcome == KUBO_BAD_REQUEST || read->outcome == KUBO_UNKNOWN)
+		return err_set(err, ERR_TOO_MUCH, "this content cannot be verified: %s",
+			       read->text);
+	return err_set(err, read->is_unreadable ? ERR_CORRUPT : ERR_INVALID, "Kubo: %s",
+		       read->text);
+}
+
+bool block_stream_peek(struct block_stream *s, struct node_link *link, const struct car_block **out,
+		       struct err *err)
+{
+	bool ok = true;
+
+	while (ok && !s->next) {
+		const struct dag_read *read = dag_reader_next(s->reader);
+
+		if (read->kind == DAG_READ_END)
+			break;
+		if (read->kind == DAG_READ_BLOCK)
+			s->next = &read->block;
+		else if (read->kind == DAG_READ_CALL)
+			ok = open_call(s, link, read->command, err);
+		else if (read->kind == DAG_READ_INPUT)
+			ok = step_call(s, err);
+		else
+			ok = fail_as_read(read, err);
+	}
+	*out = s->next;
+	if (!s->next)
+		node_call_free(TAKE(s->call));
+	if (!ok)
+		dag_reader_retry(s->reader);
+	return ok;
 }
 
 void block_stream_pop(struct block_stream *s)
 {
-	assert(s->has_next);
-	s->has_next = false;
+	assert(s->next);
+	s->next = NULL;
 }
 
 void block_stream_close(struct block_stream *s)
 {
 	node_call_free(s->call);
-	car_blocks_free(&s->car);
+	dag_reader_free(s->reader);
 	*s = (struct block_stream){ 0 };
+}
+
+bool block_stream_send(struct node_link *link, struct dag_reader_options options,
+		       struct block_sink sink, struct err *err)
+{
+	struct block_stream stream = { 0 };
+	const struct car_block *block;
+	bool ok;
+
+	block_stream_open(&stream, options);
+	ok = block_stream_peek(&stream, link, &block, err);
+	while (ok && block) {
+		block_stream_pop(&stream);
+		ok = sink.put(sink.ctx, block, err) &&
+		     block_stream_peek(&stream, link, &block, err);
+	}
+	block_stream_close(&stream);
+	return ok;
+}
+
+static bool append_block(void *out, const struct car_block *block, struct err *err UNUSED)
+{
+	buf_add_slice(out, block->data);
+	return true;
 }
 
 bool block_read(struct node_link *link, const struct cid *cid, struct buf *out, struct err *err)
 {
-	CLEANUP(node_call_free) struct node_call *call = NULL;
-	bool done = false;
-
-	if (!open_call(link, "block/get?offline=true", cid, &call, err))
-		return false;
-	while (!done) {
-		if (!step_call(call, out, &done, err))
-			return false;
-		if (out->len > CAR_BLOCK_MAX)
-			return err_set(err, ERR_TOO_MUCH, "a block is larger than %zu MiB",
-				       CAR_BLOCK_MAX >> 20);
-	}
-	return check_block(cid, buf_slice(out), err);
+	return block_stream_send(link,
+				 (struct dag_reader_options){ .root = *cid, .only_root = true },
+				 (struct block_sink){ .put = append_block, .ctx = out }, err);
 }
 
 static void take_size(void *size, const json_t *object)

@@ -17,8 +17,21 @@ struct dag_node {
 	struct cid cid;
 	uint64_t size;       /* of a file's data, of a link's target, or of a DAG_BLOCK */
 	uint64_t block_size; /* of its first block */
+	int64_t mtime;       /* in seconds; 0: it has none */
 };
 
-/* Looks up a path of dag_path_clean().  Kubo resolves the parts that are not in DAG-PB blocks. */
+struct dag_trail {           /* of struct cid */
+	struct buf segments; /* where the path stands at its root and after each segment */
+	struct buf blocks;   /* that were read, also the shards between two segments */
+};
+
+/* Looks up a path of dag_path_clean(), and appends its way to `trail` unless that is NULL.  Kubo resolves the parts that
+ * are not in DAG-PB blocks. */
 bool dag_lookup(struct block_source *source, const struct cid *root, struct slice path,
-		struct dag_node *out, struct err *err) MUST_CHECK;
+		struct dag_node *out, struct dag_trail *trail, struct err *err) MUST_CHECK;
+
+#define FILE_START_BYTES 4096 /* Kubo looks at no more to find a file's type */
+
+/* Appends up to `max` bytes from the start of a file. */
+bool dag_read_start(struct block_source *source, const struct dag_node *file, uint64_t max,
+		    struct buf *out, struct err *err) MUST_CHECK;

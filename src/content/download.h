@@ -2,8 +2,8 @@
  * download.h -- reads pinned content from its holders through Kubo's RPC API, offline.
  *
  * Files, tars, CARs and blocks are made of verified blocks, and go on from the next holder if one fails.
- * What Kubo itself decodes comes from a holder with HashOnRead if there is one, and fails over only
- * before its first byte.  After a failure, download_fault() tells its cause.
+ * What Kubo itself decodes follows a check of its blocks, and fails over only before its first byte.
+ * After a failure, download_fault() tells its cause.
  */
 #pragma once
 
@@ -17,24 +17,23 @@ enum download_format {
 	DOWNLOAD_BLOCK,
 	DOWNLOAD_TAR, /* a note takes the place of an entry that is denied, absent or unusable */
 	DOWNLOAD_WALK, /* a CAR of the blocks that dag/walk.h wants; it ends before a denied or absent one */
-	/* Kubo decodes the rest. */
-	DOWNLOAD_ENTRIES, /* a line of JSON for each */
-	DOWNLOAD_KUBO_GET,
+	DOWNLOAD_PATH_CAR, /* the blocks along the path, and then those of `scope`; no inline ones */
+	DOWNLOAD_DAG_STAT, /* as Kubo's dag/stat */
+	DOWNLOAD_ENTRIES,  /* a line of JSON for each */
 	DOWNLOAD_KUBO_LS,
 	DOWNLOAD_KUBO_DAG_GET,
-	DOWNLOAD_KUBO_DAG_STAT,
 	DOWNLOAD_KUBO_FILES_STAT,
 };
 
-/* Whether each byte of that format is checked against a CID. */
-static inline bool download_is_verified(enum download_format format)
-{
-	return format < DOWNLOAD_ENTRIES;
-}
+enum car_scope {
+	CAR_SCOPE_ALL,
+	CAR_SCOPE_ENTITY, /* a range of a file, or the shards of a directory */
+	CAR_SCOPE_BLOCK,
+};
 
 struct download_part { /* what it points to outlives the download */
 	enum download_format format;
-	uint64_t offset, length;          /* of a file */
+	uint64_t offset, length;          /* of a file; or of a block, if the length is not 0 */
 	struct slice name;                /* of a tar's first entry */
 	int64_t mtime;                    /* of those that have none, in seconds */
 	bool strict;                      /* a tar fails instead of leaving an entry out */
@@ -44,13 +43,20 @@ struct download_part { /* what it points to outlives the download */
 	bool single;                      /* it ends after its first block */
 	struct slice
 		positions; /* instead, only the blocks at these, with commas and in the walk's order */
+	enum car_scope scope;
+	bool repeats;        /* such a CAR has a block wherever it occurs */
+	bool progress;       /* lines of it precede the result of DOWNLOAD_DAG_STAT */
+	int gzip_level;      /* from 1 to 9; 0: the body is not compressed */
 	const char *options; /* further parameters for Kubo, each with a leading '&'; may be NULL */
 };
 
 struct download;
 
-/* It lives in `mem`.  `deny` is the store if its deny list is in use, else NULL. */
-struct download *download_new(struct failover holders, struct store *deny, struct arena *mem);
+/* It lives in `mem`.  Only the public members of `source` are set. */
+struct download *download_new(const struct block_source *source, struct arena *mem);
+
+/* For further reads before download_start(). */
+struct block_source *download_source(struct download *d);
 
 /* Releases what it holds outside `mem`.  It may be called again, and NULL is fine. */
 void download_close(struct download *d);
@@ -58,6 +64,9 @@ void download_close(struct download *d);
 /* Looks up a path of dag_path_clean(). */
 bool download_find(struct download *d, const struct cid *root, struct slice path,
 		   struct dag_node *out, struct err *err) MUST_CHECK;
+
+/* The way of the last download_find(). */
+const struct dag_trail *download_trail(const struct download *d);
 
 /* Starts to read what was found, and waits for its first bytes. */
 bool download_start(struct download *d, const struct download_part *part,

@@ -1,60 +1,103 @@
-/* The CAR of any DAG.  Only Kubo knows its links, so the next holder sends it again from its start. */
+/* The CAR of any DAG, and its sizes. */
 #include "content/download_forms.h"
+#include "json/json_writer.h"
 
-/* The current holder's next block that was not sent yet; NULL after the last. */
-static bool peek_unsent(struct download *d, const struct car_block **out, struct err *err)
+static bool leaves_out(const struct download *d)
 {
-	d->car.skips_missing =
-		d->part.partial && failover_kind(&d->source.failover) == HOLDER_UNFINISHED;
-	if (!d->car.call && !block_stream_open(&d->car, d->source.failover.link, &d->node.cid, err))
+	if (!d->part.partial || d->source.fault != CONTENT_ABSENT)
 		return false;
-	while (block_stream_peek(&d->car, out, err)) {
-		if (*out && d->read.n_blocks < d->part.after.n_blocks) {
-			car_position_advance(&d->read, &(*out)->cid);
-			block_stream_pop(&d->car);
-			continue;
-		}
-		return d->n_blocks == 0 || car_position_eq(&d->read, &d->part.after) ||
-		       err_set(err, ERR_UNAVAILABLE,
-			       "its blocks come in another order than those of the previous node");
-	}
-	return false;
+	return d->read.n_blocks + d->n_blocks > 0 && !d->source.failover.met_damage;
 }
 
 static bool next_block(struct download *d, const struct car_block **out, struct err *err)
 {
-	while (!peek_unsent(d, out, err)) {
-		block_stream_close(&d->car);
-		d->read = (struct car_position){ 0 };
-		if (!block_source_fail_over(&d->source, err))
+	if (!d->car.reader)
+		block_stream_open(&d->car, (struct dag_reader_options){ .root = d->node.cid });
+	while (!block_source_next(&d->source, &d->car, out, err)) {
+		if (!leaves_out(d))
 			return false;
+		dag_reader_skip(d->car.reader);
 	}
-	if (!car_position_eq(&d->read,
-			     &d->part.after)) { /* the client's claim, so no node is to blame */
-		err_set(err, ERR_INVALID, "after: the CAR does not start with these blocks");
-		err->cause = ERR_CAUSE_CAR_MISMATCH;
-		return block_source_fail(&d->source, CONTENT_MALFORMED);
+	return true;
+}
+
+/* Reads past the blocks that the client says it has. */
+static bool skip_known(struct download *d, struct err *err)
+{
+	const struct car_block *block;
+
+	while (d->read.n_blocks < d->part.after.n_blocks) {
+		if (!next_block(d, &block, err))
+			return false;
+		if (!block)
+			break;
+		car_position_advance(&d->read, &block->cid);
 	}
-	return !*out || block_source_screen(&d->source, &(*out)->cid, err);
+	if (car_position_eq(&d->read, &d->part.after))
+		return true;
+	err_set(err, ERR_INVALID, "after: the CAR does not start with these blocks");
+	err->cause = ERR_CAUSE_CAR_MISMATCH;
+	return block_source_fail(&d->source, CONTENT_MALFORMED);
 }
 
 bool download_fill_from_car(struct download *d, struct err *err)
 {
 	const struct car_block *block;
 
+	if (!d->car.reader && !skip_known(d, err))
+		return false;
 	while (!d->end && d->piece.len < PIECE_BYTES) {
 		if (!next_block(d, &block, err))
 			return false;
-		if (d->n_blocks == 0)
+		if (d->n_blocks++ == 0)
 			car_add_header(&d->piece, &d->node.cid);
 		d->end = !block;
-		if (!block)
-			break;
-		car_add_block(&d->piece, &block->cid, block->data);
-		car_position_advance(&d->part.after, &block->cid);
-		d->read = d->part.after;
-		d->n_blocks++;
-		block_stream_pop(&d->car);
+		if (block)
+			car_add_block(&d->piece, &block->cid, block->data);
 	}
+	return true;
+}
+
+/* Kubo leaves out the numbers that are zero. */
+static void write_count(struct json_writer *w, const char *key, uint64_t n)
+{
+	if (n > 0)
+		json_key_u64(w, key, n);
+}
+
+static void write_stat(struct download *d)
+{
+	struct json_writer w = json_writer(&d->piece);
+
+	json_begin_object(&w);
+	write_count(&w, "UniqueBlocks", d->end ? d->n_blocks : 0);
+	write_count(&w, "TotalSize", d->n_bytes);
+	write_count(&w, "Ratio", d->end); /* which marks the result */
+	json_key(&w, "DagStats");
+	json_begin_array(&w);
+	json_begin_object(&w);
+	json_key_cstr(&w, "Cid", cid_string(&d->node.cid).text);
+	write_count(&w, "Size", d->n_bytes);
+	write_count(&w, "NumBlocks", d->n_blocks);
+	json_end_object(&w);
+	json_end_array(&w);
+	json_end_object(&w);
+	buf_add_byte(&d->piece, '\n');
+}
+
+bool download_fill_with_stat(struct download *d, struct err *err)
+{
+	const uint64_t until = d->n_bytes + LARGE_BYTES;
+	const struct car_block *block;
+
+	for (unsigned i = 0; i < PIECE_STEPS && !d->end && d->n_bytes < until; i++) {
+		if (!next_block(d, &block, err))
+			return false;
+		d->end = !block;
+		d->n_blocks += block != NULL;
+		d->n_bytes += block ? block->data.len : 0;
+	}
+	if (d->end || d->part.progress)
+		write_stat(d);
 	return true;
 }

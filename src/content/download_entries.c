@@ -1,10 +1,17 @@
-/* The listing of a directory of which blocks may be absent.  Kubo's own listing ends at the first of them. */
+/* The listing of a directory from verified blocks.  Unlike Kubo's, it goes on after an absent one. */
 #include "content/download_forms.h"
 #include "json/json_writer.h"
 
 #define STEPS_MAX 64 /* for one piece */
 
-void download_write_entry(struct buf *out, const struct download_entry *entry)
+struct download_entry {
+	struct slice name, cid, target;
+	enum dag_type type;
+	uint64_t size;
+	bool is_missing;
+};
+
+static void write_entry(struct buf *out, const struct download_entry *entry)
 {
 	struct json_writer w = json_writer(out);
 
@@ -22,6 +29,14 @@ void download_write_entry(struct buf *out, const struct download_entry *entry)
 	buf_add_byte(out, '\n');
 }
 
+/* As in Kubo's listing.  Of a copy that is not whole, a block is read to see whether it is there. */
+static bool is_described_by_link(const struct download *d, const struct walk_step *step)
+{
+	if (step->path.len == 0 || cid_codec(&step->cid) != CODEC_RAW)
+		return false;
+	return d->source.failover.link && failover_kind(&d->source.failover) == HOLDER_WHOLE;
+}
+
 /* A shard that cannot be read is listed as an entry without a name. */
 static bool follow_link(struct download *d, const struct walk_step *step, struct err *err)
 {
@@ -33,7 +48,10 @@ static bool follow_link(struct download *d, const struct walk_step *step, struct
 	struct slice block;
 
 	slice_cut(&entry.name, '/');
-	if (!block_source_get(&d->source, &step->cid, false, &block, err)) {
+	if (is_described_by_link(d, step)) {
+		entry.type = DAG_FILE;
+		entry.size = step->dag_size;
+	} else if (!block_source_get(&d->source, &step->cid, false, &block, err)) {
 		entry.is_missing = d->source.fault == CONTENT_ABSENT;
 		if (!entry.is_missing && d->source.fault != CONTENT_DENIED)
 			return false;
@@ -45,7 +63,7 @@ static bool follow_link(struct download *d, const struct walk_step *step, struct
 		entry.size = node.size;
 		entry.target = node.data;
 	}
-	download_write_entry(&d->piece, &entry);
+	write_entry(&d->piece, &entry);
 	walk_next(d->walk);
 	return true;
 }

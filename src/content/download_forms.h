@@ -1,23 +1,28 @@
 /* download_forms.h -- the ways in which download.c makes a body; private to this folder. */
 #pragma once
 
+#include <zlib.h>
+
 #include "content/download.h"
 #include "dag/walk.h"
 
-#define PIECE_BYTES ((size_t)64 << 10) /* a piece ends when it has at least this many */
+#define PIECE_BYTES ((size_t)64 << 10)  /* a piece ends when it has at least this many */
+#define PIECE_STEPS 1024                /* or after this many steps */
+#define LARGE_BYTES ((uint64_t)4 << 20) /* of a file that is read by Kubo's `cat` */
 
 struct download {
 	struct arena *mem;
 	struct block_source source;
 	struct dag_node node;
-	const char *path; /* that was found, from its root on, escaped */
+	struct dag_trail trail;
 	struct cid root;
-	struct slice dag_path; /* the same below `root`, not escaped */
+	struct slice dag_path; /* that was found below `root` */
 	struct download_part part;
 
 	struct buf piece; /* ready for the caller */
 	bool end;
 	struct err failure; /* follows the piece */
+	z_stream *gzip;
 
 	struct walk *walk;
 	struct walk_position *next; /* taken from part.positions; NULL before the first */
@@ -28,13 +33,15 @@ struct download {
 	struct walk *probe; /* of the large file that `walk` is about to enter */
 
 	struct block_stream car;
-	struct car_position read; /* of the current holder's CAR; part.after is what was sent */
+	struct car_position read; /* the blocks that were left out for part.after */
+	uint64_t n_bytes;         /* of the blocks so far, for DOWNLOAD_DAG_STAT */
+	struct map
+		sent; /* for DOWNLOAD_PATH_CAR, by CID: a bool, true if all below it was sent too */
 
 	struct node_call *call;
-	struct kubo_objects entries;
-	struct buf reply;
 	bool has_sent;
 	bool has_kubo_objected;
+	bool is_plain; /* a file comes from download_fill_plainly() */
 };
 
 /* Each appends to d->piece, perhaps nothing, or sets d->end.  They set d->source.fault if they fail. */
@@ -42,24 +49,20 @@ struct download {
 /* A file, a tar or the blocks of a walk (download_walk.c). */
 bool download_fill_from_walk(struct download *d, struct err *err) MUST_CHECK;
 
-/* Kubo's CAR of any DAG (download_car.c). */
+/* The CAR of any DAG (download_car.c). */
 bool download_fill_from_car(struct download *d, struct err *err) MUST_CHECK;
 
-/* A reply that Kubo makes, and that cannot be verified (download_kubo.c). */
+/* The sizes of any DAG (download_car.c). */
+bool download_fill_with_stat(struct download *d, struct err *err) MUST_CHECK;
+
+/* A CAR as a gateway sends it (download_path_car.c). */
+bool download_fill_path_car(struct download *d, struct err *err) MUST_CHECK;
+
+/* A large file from a node that checks its hashes.  After any failure, a walk takes over (download_kubo.c). */
+void download_fill_plainly(struct download *d);
+
+/* A reply that Kubo makes (download_kubo.c). */
 bool download_fill_from_kubo(struct download *d, struct err *err) MUST_CHECK;
 
-/* A listing from verified blocks, which an absent entry does not end (download_entries.c). */
+/* A listing, which an absent entry does not end (download_entries.c). */
 bool download_fill_with_entries(struct download *d, struct err *err) MUST_CHECK;
-
-struct download_entry {
-	struct slice name, cid, target;
-	enum dag_type type;
-	uint64_t size;
-	bool is_missing;
-};
-
-/* Appends one line of a listing. */
-void download_write_entry(struct buf *out, const struct download_entry *entry);
-
-/* Ends the call of download_fill_from_kubo(). */
-void download_close_call(struct download *d);

@@ -5,9 +5,6 @@
 #include "interop/tar.h"
 #include "model/excerpt.h"
 
-#define STEPS_MAX   1024 /* for one piece */
-#define LARGE_BYTES ((uint64_t)4 << 20)
-
 static bool fail_as_malformed(struct download *d, const struct walk_step *step, struct err *err)
 {
 	d->source.fault = CONTENT_MALFORMED;
@@ -351,7 +348,7 @@ bool download_fill_from_walk(struct download *d, struct err *err)
 	}
 	if (!d->walk)
 		d->walk = walk_new(&options);
-	for (unsigned i = 0; i < STEPS_MAX && !d->end && d->piece.len < PIECE_BYTES; i++)
+	for (unsigned i = 0; i < PIECE_STEPS && !d->end && d->piece.len < PIECE_BYTES; i++)
 		if (!take_step(d, err))
 			return false;
 	return true;

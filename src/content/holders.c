@@ -12,10 +12,8 @@
 #include "store/fallback.h"
 
 #define LOAD_SLOTS      1024 /* peers that share one are only balanced less well */
-#define SEEN_SLOTS      65536
 #define SUSPECTED_SLOTS 4096
 #define CHECKS_US       (10 * US_PER_S) /* how long it is remembered whether a node has HashOnRead */
-#define RANK_UNCHECKED  (UINT64_C(1) << 31)
 #define RANK_FAILED     (UINT64_C(1) << 32)
 #define RANK_PER_KIND   (UINT64_C(1) << 33)
 #define RANK_DOWN       (UINT64_C(1) << 35)
@@ -107,8 +105,7 @@ struct node_loads {
 	struct metrics *metrics;
 	atomic_uint turn; /* equal nodes take turns */
 	struct node_load at[LOAD_SLOTS];
-	_Atomic uint64_t seen[SEEN_SLOTS];           /* tags of seen_key() */
-	_Atomic uint64_t suspected[SUSPECTED_SLOTS]; /* likewise */
+	_Atomic uint64_t suspected[SUSPECTED_SLOTS]; /* tags of has_just_suspected() */
 };
 
 struct node_loads *node_loads_new(struct nodes *nodes, struct store *store, struct clock *clock,
@@ -161,7 +158,7 @@ static bool checks_hashes(struct node_loads *loads, uint32_t peer_no)
 
 bool failover_checks_hashes(const struct failover *f)
 {
-	return checks_hashes(f->loads, f->peer_no);
+	return failover_kind(f) == HOLDER_WHOLE && checks_hashes(f->loads, f->peer_no);
 }
 
 static bool is_up(const struct failover *f, uint32_t peer_no)
@@ -201,8 +198,6 @@ static uint64_t rank(const struct failover *f, const struct holder *holder)
 		return RANK_DOWN;
 	if (clock_mono_us(f->loads->clock) < load->avoid_until)
 		value += RANK_FAILED;
-	if (!f->verifies && !checks_hashes(f->loads, peer_no))
-		value += RANK_UNCHECKED;
 	return value;
 }
 
@@ -265,42 +260,18 @@ bool failover_next(struct failover *f)
 	return f->link != NULL;
 }
 
-struct seen_key {
-	uint64_t slot, tag;
-};
-
-/* Clients choose the path, so the hash must resist collisions.  The period ends all entries. */
-static struct seen_key seen_key(const struct failover *f, const char *root, struct slice path,
-				int64_t period_us)
-{
-	const int64_t numbers[] = { f->peer_no, clock_mono_us(f->loads->clock) / period_us };
-	const struct slice parts[] = { SLICE_OF(numbers, sizeof(numbers)), slice_str(root), path };
-	const struct digest digest = digest_of_parts(parts, ARRAY_LEN(parts));
-	struct seen_key key;
-
-	memcpy(&key, digest.bytes, sizeof(key));
-	key.slot %= SEEN_SLOTS;
-	return key;
-}
-
-void failover_note_seen(struct failover *f, const char *root, struct slice path)
-{
-	const struct seen_key key = seen_key(f, root, path, HOLDER_SEEN_US);
-
-	f->loads->seen[key.slot] = key.tag;
-}
-
-bool failover_has_seen(const struct failover *f, const char *root, struct slice path)
-{
-	const struct seen_key key = seen_key(f, root, path, HOLDER_SEEN_US);
-
-	return f->loads->seen[key.slot] == key.tag;
-}
-
+/* The period ends all entries. */
 static bool has_just_suspected(struct failover *f)
 {
-	const struct seen_key key = seen_key(f, "", f->cid, HOLDER_SUSPECT_US);
+	const int64_t numbers[] = { f->peer_no,
+				    clock_mono_us(f->loads->clock) / HOLDER_SUSPECT_US };
+	const struct slice parts[] = { SLICE_OF(numbers, sizeof(numbers)), f->cid };
+	const struct digest digest = digest_of_parts(parts, ARRAY_LEN(parts));
+	struct {
+		uint64_t slot, tag;
+	} key;
 
+	memcpy(&key, digest.bytes, sizeof(key));
 	return atomic_exchange(&f->loads->suspected[key.slot % SUSPECTED_SLOTS], key.tag) ==
 	       key.tag;
 }

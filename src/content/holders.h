@@ -6,7 +6,6 @@
 #include "store/store.h"
 
 #define HOLDER_PENALTY_US (10 * US_PER_S) /* a node that has failed is tried last for this long */
-#define HOLDER_SEEN_US    US_PER_MIN
 #define HOLDER_SUSPECT_US US_PER_H
 
 enum holder_kind { HOLDER_WHOLE, HOLDER_DAMAGED, HOLDER_UNFINISHED }; /* the best first */
@@ -53,7 +52,6 @@ struct failover { /* tries each holder once */
 	struct holders left;    /* it changes the array */
 	struct slice cid;       /* of the holders' copies; empty: damage orders no check */
 	struct slice owner;     /* who asks for that check; may be empty */
-	bool verifies;          /* the caller checks each block, so HashOnRead does not matter */
 	struct node_link *link; /* to the current holder, or NULL */
 	uint32_t peer_no;
 	size_t n_tried;         /* they follow those that are left in the array, the latest first */
@@ -65,7 +63,7 @@ struct failover { /* tries each holder once */
 };
 
 /* Releases the current holder and links to the best one left: one that is up, is whole, has not failed
- * lately, checks what it reads, and serves the fewest transfers.  False if none is left. */
+ * lately, and serves the fewest transfers.  False if none is left. */
 bool failover_next(struct failover *f);
 
 /* Before another block is read: holders that have only lacked a block may be tried again. */
@@ -74,7 +72,7 @@ void failover_rewind(struct failover *f);
 /* The kind of the current holder. */
 enum holder_kind failover_kind(const struct failover *f);
 
-/* Whether the current holder is known to have HashOnRead. */
+/* Whether the current holder is whole, and proven to have HashOnRead. */
 bool failover_checks_hashes(const struct failover *f);
 
 /* Notes that the current holder has failed.  A corrupt or missing block orders a check of its copy. */
@@ -83,10 +81,6 @@ void failover_blame(struct failover *f, const struct err *why);
 /* Orders a check of the current holder's copy if it counts as whole (rule R18).  Anybody can repeat a
  * request to the gateway, so that orders one only every HOLDER_SUSPECT_US. */
 void failover_suspect(struct failover *f);
-
-/* Remembers, for at most HOLDER_SEEN_US, that the current holder has the block at a path. */
-void failover_note_seen(struct failover *f, const char *root, struct slice path);
-bool failover_has_seen(const struct failover *f, const char *root, struct slice path);
 
 /* Fails with why no holder is left, in words for a tenant: ERR_DENIED if all of them have refused the
  * command, ERR_CORRUPT if all others lack a good block, and otherwise ERR_UNAVAILABLE. */

@@ -133,9 +133,6 @@ static void the_least_busy_working_holder_comes_first(void **state UNUSED)
 	assert_false(failover_next(&failing));
 	assert_int_equal(order_of(loads), 123);
 	assert_int_equal(metrics_value(metrics, METRIC_CONTENT_FAILURES, VIA_GATEWAY, 0), 1);
-	failover_note_seen(&busy, "root", SLICE_LIT("/a"));
-	assert_false(failover_has_seen(&busy, "root", SLICE_LIT("/b")));
-	assert_false(failover_has_seen(&failing, "root", SLICE_LIT("/a")));
 	failover_release(&busy);
 	node_loads_free(loads);
 }

@@ -1,10 +1,9 @@
-content_needs = [nodes, interop, dag]
+content_needs = [nodes, interop, dag, dependency('zlib')]
 content = declare_dependency(
   link_with: static_library('content',
     'block_source.c',
     'block_stream.c',
     'byte_range.c',
-    'car_screen.c',
     'dag_lookup.c',
     'dag_path.c',
     'denied_blocks.c',
@@ -12,6 +11,7 @@ content = declare_dependency(
     'download_car.c',
     'download_entries.c',
     'download_kubo.c',
+    'download_path_car.c',
     'download_walk.c',
     'fair_cache.c',
     'forward.c',

@@ -2,26 +2,13 @@
 
 #include "content/block_stream.h"
 #include "content/root_pin.h"
-#include "model/root_block.h"
 
 bool node_export(struct node_link *link, const struct cid *root, enum pin_mode mode,
 		 struct block_sink sink, struct err *err)
 {
-	const struct cid start = mode == PIN_DIRECT ? root_block_raw(root) : *root;
-	struct block_stream stream = { 0 };
-	const struct car_block *next = NULL;
-	bool ok = block_stream_open(&stream, link, &start, err) &&
-		  block_stream_peek(&stream, &next, err);
-
-	while (ok && next) {
-		const struct car_block block = { .cid = mode == PIN_DIRECT ? *root : next->cid,
-						 .data = next->data };
-
-		block_stream_pop(&stream);
-		ok = sink.put(sink.ctx, &block, err) && block_stream_peek(&stream, &next, err);
-	}
-	block_stream_close(&stream);
-	return ok;
+	return block_stream_send(
+		link, (struct dag_reader_options){ .root = *root, .only_root = mode == PIN_DIRECT },
+		sink, err);
 }
 
 static void close_import(struct node_import *import)

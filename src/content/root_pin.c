@@ -13,11 +13,18 @@ static enum kubo_outcome outcome_of(const struct err *err)
 					: KUBO_UNREACHABLE;
 }
 
+struct counting {
+	struct root_stat *stat;
+	bool has_result; /* and not only progress */
+};
+
 static void take_stat(void *ctx, const json_t *object)
 {
 	const json_t *dag = json_array_get(json_object_get(object, "DagStats"), 0);
-	struct root_stat *stat = ctx;
+	struct counting *counting = ctx;
+	struct root_stat *stat = counting->stat;
 
+	counting->has_result = json_object_get(object, "UniqueBlocks") != NULL;
 	stat->bytes = (uint64_t)json_integer_value(json_object_get(dag, "Size"));
 	stat->blocks = (uint64_t)json_integer_value(json_object_get(dag, "NumBlocks"));
 }
@@ -25,12 +32,17 @@ static void take_stat(void *ctx, const json_t *object)
 bool root_check(struct node_link *node, struct slice cid, struct arena *mem, struct root_stat *out,
 		struct err *err)
 {
+	struct counting counting = { .stat = out };
+
 	*out = (struct root_stat){ 0 };
 	if (node_ask(node,
 		     arena_printf(mem, "dag/stat?arg=%.*s&offline=true&progress=true",
 				  SLICE_FMT(cid)),
-		     ROOT_PIN_IDLE_US, take_stat, out, err))
+		     ROOT_PIN_IDLE_US, take_stat, &counting, err)) {
+		if (!counting.has_result && out->bytes > 0) /* a proxy has dropped the error */
+			out->missing = "a block is missing";
 		return true;
+	}
 	if (outcome_of(err) == KUBO_NOT_LOCAL)
 		out->missing = arena_printf(mem, "%s", err->text);
 	return out->missing || kubo_dag_is_empty(err);
@@ -55,16 +67,21 @@ static void take_ref(void *ctx, const json_t *object)
 		l->has_error = true;
 }
 
+static bool list_block(void *listing, const struct car_block *block, struct err *err UNUSED)
+{
+	const struct listing *l = listing;
+
+	l->each(l->ctx, &block->cid);
+	return true;
+}
+
 /* `refs` is much faster than an export, but a node need not allow it. */
 bool root_list_blocks(struct node_link *node, const struct cid *root, block_link_fn *each,
 		      void *ctx, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct listing listing = { .each = each, .ctx = ctx };
-	struct block_stream stream = { 0 };
-	const struct car_block *block;
 	char text[CID_TEXT_MAX];
-	bool ok;
 
 	cid_text(root, 0, text);
 	if (node_ask(node,
@@ -72,14 +89,8 @@ bool root_list_blocks(struct node_link *node, const struct cid *root, block_link
 		     CONTENT_IDLE_US, take_ref, &listing, err) &&
 	    !listing.has_error)
 		return true;
-	ok = block_stream_open(&stream, node, root, err) && block_stream_peek(&stream, &block, err);
-	while (ok && block) {
-		each(ctx, &block->cid);
-		block_stream_pop(&stream);
-		ok = block_stream_peek(&stream, &block, err);
-	}
-	block_stream_close(&stream);
-	return ok;
+	return block_stream_send(node, (struct dag_reader_options){ .root = *root },
+				 (struct block_sink){ .put = list_block, .ctx = &listing }, err);
 }
 
 bool root_has_block(struct node_link *node, const struct cid *cid, bool *has, struct err *err)

@@ -3,8 +3,7 @@
  * gateway.serve=stored.
  *
  * No record says where such a block is, so up to STORED_NODES_ASKED nodes are asked.  Its DAG may be
- * incomplete, and a node's gateway fetches what it lacks.  A node therefore serves more than the block
- * itself only if it has Gateway.NoFetch set, or has shown offline that it holds the whole DAG.
+ * incomplete.
  * Thread-safe.
  */
 #pragma once
@@ -20,9 +19,7 @@ struct stored;
 struct stored *stored_new(struct nodes *nodes, struct node_loads *loads, struct clock *clock);
 void stored_free(struct stored *stored); /* NULL is fine */
 
-enum stored_need { STORED_BLOCK, STORED_DAG };
-
 /* Sets *out to one node, in `mem`, or to none.  It waits for nodes.  ERR_UNAVAILABLE, with a text for
  * the client, if none had the block and one did not answer. */
-bool stored_find(struct stored *stored, const struct cid *cid, enum stored_need need,
-		 struct arena *mem, struct holders *out, struct err *err) MUST_CHECK;
+bool stored_find(struct stored *stored, const struct cid *cid, struct arena *mem,
+		 struct holders *out, struct err *err) MUST_CHECK;

@@ -125,6 +125,15 @@ bool gateway_head_parse(struct slice reply, struct arena *mem, struct gateway_he
 	return true;
 }
 
+void gateway_head_write(const struct gateway_head *head, struct buf *out)
+{
+	buf_printf(out, "HTTP/1.1 %u Status\r\n", head->status);
+	for (size_t i = 0; i < head->n_headers; i++)
+		buf_printf(out, "%.*s: %.*s\r\n", SLICE_FMT(head->headers[i].name),
+			   SLICE_FMT(head->headers[i].value));
+	buf_add_str(out, "\r\n");
+}
+
 const struct slice *gateway_head_get(const struct gateway_head *head, const char *name)
 {
 	for (size_t i = 0; i < head->n_headers; i++) {

@@ -35,6 +35,9 @@ struct gateway_head {
 bool gateway_head_parse(struct slice reply, struct arena *mem, struct gateway_head *out,
 			struct err *err) MUST_CHECK;
 
+/* Appends a text that gateway_head_parse() reads as the same head. */
+void gateway_head_write(const struct gateway_head *head, struct buf *out);
+
 /* The value of its first header of that name, or NULL. */
 const struct slice *gateway_head_get(const struct gateway_head *head, const char *name);
 

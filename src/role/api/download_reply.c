@@ -35,10 +35,9 @@ static const struct format {
 			    .media_type =
 				    "application/vnd.ipld.car; version=1; order=dfs; dups=y" },
 	[DOWNLOAD_ENTRIES] = { .media_type = "application/x-ndjson" },
-	[DOWNLOAD_KUBO_GET] = { .media_type = "application/x-tar" },
 	[DOWNLOAD_KUBO_LS] = { .media_type = "application/json" },
 	[DOWNLOAD_KUBO_DAG_GET] = { .media_type = "text/plain" },
-	[DOWNLOAD_KUBO_DAG_STAT] = { .media_type = "application/json" },
+	[DOWNLOAD_DAG_STAT] = { .media_type = "application/json" },
 	[DOWNLOAD_KUBO_FILES_STAT] = { .media_type = "application/json" },
 };
 
@@ -242,14 +241,14 @@ static const char *mismatch(enum download_format format, enum dag_type type)
 		return type == DAG_BLOCK ? "this is not a UnixFS file; download it as a CAR" : NULL;
 	case DOWNLOAD_TAR:
 	case DOWNLOAD_WALK:
-	case DOWNLOAD_KUBO_GET:
 	case DOWNLOAD_KUBO_LS:
 	case DOWNLOAD_KUBO_FILES_STAT:
 		return type == DAG_BLOCK ? "this is not a UnixFS file or directory" : NULL;
 	case DOWNLOAD_CAR:
+	case DOWNLOAD_PATH_CAR:
 	case DOWNLOAD_BLOCK:
 	case DOWNLOAD_KUBO_DAG_GET:
-	case DOWNLOAD_KUBO_DAG_STAT:
+	case DOWNLOAD_DAG_STAT:
 		break;
 	}
 	return NULL;
@@ -289,12 +288,6 @@ static bool reply_as_kubo(struct downloading *d, const struct dag_node *node, st
 					    part->offset < node->size ? part->offset : node->size };
 	struct call *c = d->c;
 
-	/* The entries of Kubo's archive have no CIDs that could be checked. */
-	if (part->format == DOWNLOAD_KUBO_GET && node->type == DAG_DIRECTORY && d->screened)
-		return reply_error(
-			c, API_FORBIDDEN,
-			"directories are not served as compressed archives while the deny list is "
-			"in use; get each file, or download a CAR");
 	range.length = node->size - range.offset;
 	if (part->length < range.length)
 		range.length = part->length;
@@ -305,10 +298,10 @@ static bool reply_as_kubo(struct downloading *d, const struct dag_node *node, st
 		c->res->content_type = "text/plain"; /* Kubo's clients expect this of any bytes */
 		reply_header(c, "X-Stream-Output", "1");
 	}
-	if (is_file || part->format == DOWNLOAD_TAR || part->format == DOWNLOAD_KUBO_GET)
+	if (is_file || part->format == DOWNLOAD_TAR)
 		reply_header(c, "X-Content-Length",
 			     arena_printf(c->mem, "%" PRIu64, is_file ? range.length : node->size));
-	relay_stream(&d->relay, is_file ? &part->length : NULL);
+	relay_stream(&d->relay, is_file && part->gzip_level == 0 ? &part->length : NULL);
 	return true;
 }
 
@@ -431,8 +424,7 @@ static bool serve(struct downloading *d, struct err *err)
 	struct failover failover = { .loads = d->c->api->node_loads,
 				     .via = VIA_DOWNLOAD,
 				     .cid = d->pin->cid,
-				     .owner = d->c->owner,
-				     .verifies = download_is_verified(d->ask.part.format) };
+				     .owner = d->c->owner };
 
 	if (!await_holders(d, err) || !store_deny_list_used(store, &d->screened, err))
 		return false;
@@ -440,7 +432,9 @@ static bool serve(struct downloading *d, struct err *err)
 		return reply_no_holder(d);
 	failover.left = d->holders;
 	d->screened &= d->ask.stat != STAT_CONTAINS; /* it must look below denied blocks too */
-	d->download = download_new(failover, d->screened ? store : NULL, d->c->mem);
+	d->download = download_new(&(struct block_source){ .failover = failover,
+							   .store = d->screened ? store : NULL },
+				   d->c->mem);
 	return reply_content(d, err) || reply_unserved(d, err);
 }
 

@@ -34,8 +34,13 @@ api = declare_dependency(
     'ipfs_cluster/proxy_paths.c',
     'ipfs_cluster/proxy_pins.c',
     'ipfs_cluster/proxy_routes.c',
+    'ipfs_gateway/conditions.c',
+    'ipfs_gateway/format.c',
+    'ipfs_gateway/media_type.c',
+    'ipfs_gateway/node_heads.c',
     'ipfs_gateway/page_links.c',
     'ipfs_gateway/redirects.c',
+    'ipfs_gateway/render.c',
     'ipfs_gateway/replies.c',
     'ipfs_gateway/reply_cache.c',
     'ipfs_gateway/screen.c',
@@ -121,7 +126,7 @@ api = declare_dependency(
   include_directories: inc, dependencies: api_needs)
 
 foreach t : ['pace',
-    'ipfs_gateway/page_links', 'ipfs_gateway/redirects',
+    'ipfs_gateway/conditions', 'ipfs_gateway/format', 'ipfs_gateway/page_links', 'ipfs_gateway/redirects',
     'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'rate', 'router',
   'slot_wait']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',

@@ -165,36 +165,31 @@ class Damage(OnKubo):
 
 
 class GatewayDamage(Downloads):
-    def body_of(self, cid):
-        return servers.ask(self.gateway, "GET", f"/ipfs/{cid}").body
-
     def add_to_both(self, size):
         data = os.urandom(size)
         pin = self.add(self.file(data), "--replicas=2", "--cid-version=1")
         until(lambda: self.p.ask("GET", f"/v1/pins/{pin['id']}").json["pinned_copies"] == 2, "both nodes have it")
         return pin["cid"], data
 
-    def test_a_node_with_hash_on_read_is_preferred_and_its_damage_is_repaired(self):
-        self.remote.configure("Datastore.HashOnRead", True)
-        self.remote.configure("Gateway.NoFetch", True)
-        self.remote.restart()
+    def test_damage_behind_hash_on_read_is_passed_over_and_repaired(self):
+        """A large file from such a node is not hashed again."""
+        for node in self.nodes:
+            node.configure("Datastore.HashOnRead", True)
+            node.restart()
         self.p.await_nodes(2)
-        self.p.cli("peer", "check", self.remote.id, code=1)
-        for size, leaf_of in ((1000, lambda cid: cid), (3 << 20, lambda cid: self.local.ipfs("refs", cid).split()[-1])):
+        self.p.cli("peer", "check", code=1)
+        for node, size in zip(self.nodes, (1000, 6 << 20), strict=True):
             cid, data = self.add_to_both(size)
-            leaf = leaf_of(cid)
-            whole = block_file(self.local, leaf).read_bytes()
-            corrupt(self.local, leaf)
-            until(lambda cid=cid, data=data: all(self.body_of(cid) == data for _ in range(4)), "only it serves")
-            block_file(self.local, leaf).write_bytes(whole)
+            leaf = [cid, *self.local.ipfs("refs", cid).split()][-1]
+            whole = block_file(node, leaf).read_bytes()
+            corrupt(node, leaf)
 
-            cid, data = self.add_to_both(size)  # content that is not in the gateway's cache
-            leaf = leaf_of(cid)
-            whole = block_file(self.remote, leaf).read_bytes()
-            corrupt(self.remote, leaf)
-            with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
-                self.assertTrue(self.body_of(cid) == data)
-            await_repair({block_file(self.remote, leaf): whole})
+            def is_repaired(cid=cid, data=data, file=block_file(node, leaf), whole=whole):
+                self.assertTrue(servers.ask(self.gateway, "GET", f"/ipfs/{cid}?{time.time()}").body == data)
+                with contextlib.suppress(FileNotFoundError):
+                    return file.read_bytes() == whole
+
+            until(is_repaired, "the copy is repaired")
 
 
 class RemoteDamage(Damage):

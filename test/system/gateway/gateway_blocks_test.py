@@ -6,7 +6,6 @@ import os
 
 import servers
 from gateways import Gateway
-from payments import JsonServer
 from servers import until
 
 
@@ -179,32 +178,18 @@ class Stored(Blocks):
         self.assertEqual(self.statuses(cid), [404])
 
 
-class EmptyGateway(JsonServer):
-    """The gateway of a node that has no block.  `asked` has the paths of its HEAD requests."""
-
-    def __init__(self, test):
-        self.asked = []
-        super().__init__(test)
-        self.http.RequestHandlerClass.do_HEAD = self.http.RequestHandlerClass.do_GET
-
-    def handle(self, method, path, headers, body):
-        if method == "HEAD":
-            self.asked.append(path)
-        return 412, {}
-
-
 class ManyNodes(servers.Story):
     def test_a_miss_costs_three_nodes_one_request_each(self):
-        gateways, port = [EmptyGateway(self) for _ in range(5)], servers.free_port()
-        nodes = [{"url": self.fake("--id", servers.peer_id(g.url)).url, "gateway_url": g.url} for g in gateways]
-        config = self.dir / "config.json"
-        config.write_text(json.dumps({"kubo": nodes, "gateway": {"listen": f"127.0.0.1:{port}", "serve": "stored"}}))
-        p = servers.Pinfold(self.dir, config=str(config)).start()
+        nodes, port = [self.fake("--id", servers.peer_id(str(i))) for i in range(5)], servers.free_port()
+        options = {"gateway_listen": f"127.0.0.1:{port}", "gateway_serve": "stored"}
+        p = servers.Pinfold(self.dir, [node.url for node in nodes], **options).start()
         self.addCleanup(p.stop)
         p.await_nodes(5)
-        path = f"/ipfs/{servers.cid_of('absent')}"
-        self.assertEqual([servers.ask(port, "GET", path).status for _ in range(5)], [404] * 5)
-        self.assertEqual(sorted(len(g.asked) for g in gateways), [0, 0, 1, 1, 1])
+        cid = servers.cid_of("absent")
+        for node in nodes:
+            node.fault("fail", on="block/stat", text="block not found")
+        self.assertEqual([servers.ask(port, "GET", f"/ipfs/{cid}").status for _ in range(5)], [404] * 5)
+        self.assertEqual(sorted(node.order("counts").json["faults"] for node in nodes), [0, 0, 1, 1, 1])
 
 
 if __name__ == "__main__":

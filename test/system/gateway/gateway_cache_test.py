@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The gateway's cache of replies.  Only the node behind the remote worker has HashOnRead."""
+"""The gateway's cache of replies."""
 
 import os
 
@@ -10,12 +10,6 @@ from servers import cid_of, until
 
 class Cache(Gateway):
     options = {"gateway_domain": "gw.test", "gateway_requests_per_second": "0"}
-
-    @classmethod
-    def start_worker(cls):
-        cls.remote.configure("Datastore.HashOnRead", True)
-        cls.remote.restart()
-        super().start_worker()
 
     def upload(self, *args, zone="remote"):
         self.files = {name: os.urandom(20).hex().encode() for name in ("index.html", "sub/a.css", "page.html")}
@@ -51,12 +45,6 @@ class Cache(Gateway):
         self.assertLess(len(self.get("/medium", Accept="application/vnd.ipld.raw").body), 1000)
         self.assertEqual(self.ask(f"/ipfs/{self.pin['cid']}/app").status, 404, "rules apply only on an own origin")
         self.assertEqual([self.is_hit("/large") for _ in range(2)], [False] * 2)
-
-    def test_a_node_that_does_not_check_its_blocks_fills_no_cache(self):
-        self.local.configure("Datastore.HashOnRead", True)  # without effect until a restart
-        self.p.ask("POST", f"/v1/peers/{self.local.id}/check")
-        self.upload(zone="local")
-        self.assertEqual([self.is_hit("/") for _ in range(3)], [False] * 3)
 
     def test_a_deny_entry_applies_to_the_next_request(self):
         self.upload()

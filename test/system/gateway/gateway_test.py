@@ -13,7 +13,6 @@ import signal
 import socket
 import subprocess
 import threading
-import time
 from unittest import mock
 
 import servers
@@ -239,7 +238,8 @@ class Faults(Gateway):
     def test_a_node_that_ignores_the_subdomain_serves_no_other_root(self):
         """So does a node behind a proxy that replaces Host."""
         hidden = self.add(self.file(b"opted out"), "--zone", "local", "--gateway", "off")["cid"]
-        host = f"{self.v1(self.add(self.file(b'public'), '--zone', 'local')['cid'])}.ipfs.gw.test"
+        (site := self.fresh()).joinpath("ipfs", hidden).mkdir(parents=True)  # a node makes its listing
+        host = f"{self.v1(self.add(site, '--zone', 'local')['cid'])}.ipfs.gw.test"
 
         def configure(gateways):
             self.local.ipfs("config", "--json", "Gateway.NoDNSLink", "true")
@@ -280,7 +280,9 @@ class Faults(Gateway):
         root = self.site_with("style.css")
         with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
             self.assertEqual(self.ask(f"{root}?format=car").status, 410)
-        self.assertEqual(self.ask(f"{root}?format=tar").status, 406)
+        with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
+            self.assertEqual(self.ask(f"{root}?format=tar").status, 410)
+        self.assertEqual(self.ask(f"{root}/docs?format=tar").status, 200)
         for query in ("/docs?format=car", "?format=car&dag-scope=block"):
             self.assertTrue(
                 self.ask(root + query).body == servers.ask(self.remote.gateway_port, "GET", root + query).body
@@ -304,29 +306,13 @@ class Faults(Gateway):
             self.assertRaises((http.client.IncompleteRead, ConnectionResetError), reply.read)
         self.assertEqual(self.ask(path).status, 502)
 
-    def assert_no_node_is_blamed(self, action):
+    def assert_no_node_is_blamed(self, action, result=502):
         self.ask(f"/ipfs/{self.add(self.file(b'warm'), '--zone', 'local')['cid']}")
         before = self.metric('content_node_failures_total{via="gateway"}')
         with contextlib.suppress(http.client.IncompleteRead, ConnectionResetError):
-            self.assertEqual(action(), 502)
+            self.assertEqual(action(), result)
         until(lambda: self.metric('content_transfers_active{via="gateway"}') == 0, "the request has ended")
         self.assertEqual(self.metric('content_node_failures_total{via="gateway"}'), before)
-
-    def test_a_slow_client_is_no_failure_of_the_node(self):
-        def set_timeout(value):
-            self.local.configure("Gateway.RetrievalTimeout", value)
-            self.local.kill()
-            self.revive(self.local)
-
-        def read_slowly():
-            reply = self.open(self.gateway, path)
-            time.sleep(8)  # Kubo shows that it has given up only once the client reads again
-            reply.read()
-
-        path = f"/ipfs/{self.add(self.file(os.urandom(BIG)), '--zone', 'local')['cid']}"
-        self.addCleanup(set_timeout, "30s")
-        set_timeout("2s")
-        self.assert_no_node_is_blamed(read_slowly)
 
     def test_a_malformed_file_is_no_failure_of_the_node(self):
         for size in (1000, 500_000):
@@ -342,7 +328,7 @@ class Faults(Gateway):
         shard_without_fanout = self.file(json.dumps({"Data": {"/": {"bytes": "CAU"}}, "Links": []}).encode())
         cid = self.local.ipfs("dag", "put", "--store-codec=dag-pb", str(shard_without_fanout)).strip()
         self.p.cli("pin", "add", cid, "--zone", "local", "--wait")
-        self.assert_no_node_is_blamed(lambda: self.ask(f"/ipfs/{cid}/a").status)
+        self.assert_no_node_is_blamed(lambda: self.ask(f"/ipfs/{cid}/a").status, 500)
 
     def test_another_holder_answers_for_one_that_serves_only_blocks(self):
         def serve_files(value):
@@ -418,9 +404,11 @@ class Recorder(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         self.server.seen.append(self.headers)
         self.send_response(200)
-        for name, value in (("X-Ipfs-Path", self.path), ("Set-Cookie", "a=b"), ("Content-Length", "0")):
+        for name, value in (("X-Ipfs-Path", self.path.split("?")[0]), ("Set-Cookie", "a=b"), ("Content-Length", "0")):
             self.send_header(name, value)
         self.end_headers()
+
+    do_HEAD = do_GET
 
     def log_message(self, *_):
         pass
@@ -433,6 +421,8 @@ class Crowded(Recorder):
         if self.server.crowd and self.path == self.server.crowded_path:
             self.server.crowd.wait(servers.PATIENCE)
         super().do_GET()
+
+    do_HEAD = do_GET
 
     def do_POST(self):
         self.close_connection = True
@@ -524,18 +514,15 @@ class Configured(servers.Story):
 
         def ask(client):
             secrets = {"Authorization": f"Bearer {p.key}", "Cookie": "a=b", "Referer": "http://a/"}
-            return servers.ask(
-                port, "GET", f"/ipfs/{cid}", None, {"X-Forwarded-For": client, "Range": "bytes=0-", **secrets}
-            )
+            return servers.ask(port, "GET", f"/ipfs/{cid}?{client}", None, {"X-Forwarded-For": client, **secrets})
 
         reply = ask("192.0.2.1")
         self.assertEqual((reply.status, reply.headers["Set-Cookie"]), (200, None))
-        self.assertEqual(set(recorder.seen[0]), {"Host", "User-Agent", "X-Forwarded-Host", "Cache-Control", "Range"})
+        self.assertEqual(set(recorder.seen[0]), {"Host", "User-Agent", "X-Forwarded-Host"})
         self.assertEqual([ask("192.0.2.1").status for _ in range(2)], [200] * 2, "a request over the rate waits")
         with concurrent.futures.ThreadPoolExecutor(30) as pool:
             self.assertEqual({reply.status for reply in pool.map(ask, ["192.0.2.1"] * 30)}, {200, 429})
         self.assertEqual([ask(f"192.0.2.{n}").status for n in range(2, 6)], [200] * 4)
-        self.assertTrue(any("Cache-Control" not in headers for headers in recorder.seen))  # it was just served
         self.await_counted(p, 'content_node_failures_total{via="gateway"}', 'gateway_refused_total{reason="rate"}')
 
 

@@ -8,6 +8,7 @@ system_tests += {
   'gateway_default': {'run': [files('gateway_default_test.py')]},
   'gateway_later': {'run': [files('gateway_later_test.py')], 'suites': ['once']},
   'gateway_origins': {'run': [files('gateway_origins_test.py')], 'suites': ['once']},
+  'gateway_same': {'run': [files('gateway_same_test.py')], 'suites': ['once']},
   'gateway_sites': {'run': [files('gateway_sites_test.py'), 'Sites'], 'suites': ['once', 'more']},
   'gateway': {'run': [files('gateway_test.py'), 'Serving', 'Configured'], 'suites': ['once']},
   'gateway_faults': {'run': [files('gateway_test.py'), 'Faults', 'Busy'], 'suites': ['once', 'full']},

@@ -6,6 +6,8 @@
 #include "role/api/download_reply.h"
 #include "role/api/ipfs_cluster/proxy.h"
 
+#define GZIP_DEFAULT_LEVEL 6
+
 /* Finds the pin in which the proxy has shown `cid`, and puts the path to that CID in front of ask->path. */
 static bool find_containing_pin(struct call *c, const struct cid *cid, struct download_ask *ask,
 				const struct owner_pin **pin, struct err *err)
@@ -98,16 +100,15 @@ static bool pass_flag(struct call *c, const struct ic_query *q, const char *name
 	return true;
 }
 
-/* Without compression the reply is always a tar, which is made of verified blocks. */
+/* As in Kubo, the reply is a tar unless a file is compressed without `archive`. */
 bool proxy_get(struct call *c, struct err *err)
 {
-	struct download_ask ask = { .part = { .format = DOWNLOAD_KUBO_GET,
-					      .options = "&compress=true" } };
+	struct download_ask ask = { .part = { .format = DOWNLOAD_TAR, .strict = true } };
 	uint64_t level = UINT64_MAX;
-	bool compress = false, is_default;
+	bool archive = false, compress = false, is_default;
 	struct ic_query q;
 
-	if (!ic_query_read(c, &q, err) || !pass_flag(c, &q, "archive", "a", false, &ask, err) ||
+	if (!ic_query_read(c, &q, err) || !proxy_flag(&q, "archive", "a", &archive, err) ||
 	    !proxy_flag(&q, "compress", "C", &compress, err))
 		return false;
 	is_default = slice_eq_str(ic_query_get(&q, "compression-level"), "-1") ||
@@ -116,11 +117,10 @@ bool proxy_get(struct call *c, struct err *err)
 		level = 0;
 	if (level == 0 || (level > 9 && level != UINT64_MAX))
 		return err_set(err, ERR_INVALID, "compression-level must be -1, or from 1 to 9");
-	if (level != UINT64_MAX)
-		ask.part.options = arena_printf(c->mem, "%s&compression-level=%u", ask.part.options,
-						(unsigned)level);
-	if (!compress)
-		ask.part = (struct download_part){ .format = DOWNLOAD_TAR, .strict = true };
+	if (compress && !archive)
+		ask.part = (struct download_part){ .format = DOWNLOAD_FILE, .length = UINT64_MAX };
+	if (compress)
+		ask.part.gzip_level = level == UINT64_MAX ? GZIP_DEFAULT_LEVEL : (int)level;
 	return serve(c, &q, ask, err);
 }
 
@@ -177,9 +177,9 @@ bool proxy_dag_get(struct call *c, struct err *err)
 
 bool proxy_dag_stat(struct call *c, struct err *err)
 {
-	struct download_ask ask = { .part = { .format = DOWNLOAD_KUBO_DAG_STAT, .options = "" } };
+	struct download_ask ask = { .part = { .format = DOWNLOAD_DAG_STAT, .progress = true } };
 	struct ic_query q;
 
-	return ic_query_read(c, &q, err) && pass_flag(c, &q, "progress", "p", true, &ask, err) &&
-	       serve(c, &q, ask, err);
+	return ic_query_read(c, &q, err) &&
+	       proxy_flag(&q, "progress", "p", &ask.part.progress, err) && serve(c, &q, ask, err);
 }

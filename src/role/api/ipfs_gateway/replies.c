@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "auth/bytes.h"
-#include "base/percent.h"
 #include "role/api/ipfs_gateway/serving.h"
 
 #define METHODS    "GET, HEAD, OPTIONS"
@@ -61,9 +60,27 @@ bool serving_gone(struct serving *s)
 
 bool serving_bad_gateway(struct serving *s, const struct err *err)
 {
-	if (err->code != ERR_CORRUPT && err->code != ERR_INVALID)
+	if (err->code != ERR_CORRUPT && err->code != ERR_INVALID && err->code != ERR_TOO_MUCH)
 		availability_fail(&s->counted);
 	return serving_text(s, 502, arena_printf(s->req->mem, "Bad gateway: %s.", err->text));
+}
+
+bool serving_unread(struct serving *s, const struct err *err)
+{
+	switch (download_fault(s->download)) {
+	case CONTENT_STORE:
+		return false;
+	case CONTENT_DENIED:
+		return serving_gone(s);
+	case CONTENT_ABSENT:
+		if (s->unpinned || gateway_only_if_cached(s->req))
+			return serving_not_found(s);
+		break;
+	case CONTENT_NODES:
+	case CONTENT_MALFORMED:
+		break;
+	}
+	return serving_bad_gateway(s, err);
 }
 
 bool serving_methods(struct serving *s)
@@ -99,32 +116,14 @@ bool serving_probe(struct serving *s)
 {
 	const char *type = TEXT_PLAIN;
 
-	if (s->format == FORMAT_RAW)
+	if (s->form.format == FORMAT_RAW)
 		type = "application/vnd.ipld.raw";
-	if (s->format == FORMAT_CAR)
+	if (s->form.format == FORMAT_CAR)
 		type = "application/vnd.ipld.car; version=1; order=dfs; dups=n";
 	start_reply(s, 200, type, "no-store");
-	if (s->format == FORMAT_CAR)
+	if (s->form.format == FORMAT_CAR)
 		buf_add_slice(&s->res->body, SLICE_LIT(PROBE_CAR));
 	return true;
-}
-
-/* RFC 6266: the name in ASCII, and then in full. */
-static void offer_as_file(struct serving *s, struct slice name)
-{
-	CLEANUP(buf_free) struct buf value = { 0 };
-
-	buf_add_str(&value, "attachment; filename=\"");
-	for (size_t i = 0; i < name.len; i++) {
-		const uint8_t c = name.ptr[i];
-		const bool continues_character = (c & 0xc0) == 0x80;
-
-		if (!continues_character)
-			buf_add_byte(&value, c > '~' || strchr("\"\\", c) ? '_' : c);
-	}
-	buf_add_str(&value, "\"; filename*=UTF-8''");
-	percent_add(&value, name, PERCENT_KEEP_UNRESERVED);
-	http_response_header(s->res, "Content-Disposition", buf_slice(&value));
 }
 
 bool serving_record(struct serving *s, const struct signed_record *record)
@@ -148,7 +147,8 @@ bool serving_record(struct serving *s, const struct signed_record *record)
 	http_response_header(s->res, "Vary", SLICE_LIT("Accept"));
 	if (filename.len == 0)
 		filename = slice_str(arena_printf(mem, "%s.ipns-record", s->name.text));
-	offer_as_file(s, filename);
+	http_response_header(s->res, "Content-Disposition",
+			     slice_str(gateway_disposition("attachment", filename, mem)));
 	if (s->res->status == 200)
 		buf_add_slice(&s->res->body, record->bytes);
 	return true;

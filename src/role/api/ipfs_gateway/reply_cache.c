@@ -1,7 +1,7 @@
 /*
- * The gateway's cache of the nodes' replies.
+ * The gateway's cache of replies.
  *
- * Its key is the request to the node, which names a CID, so an entry never becomes stale.  It is asked only after the
+ * Its key is the request as a node would get it, which names a CID, so an entry never becomes stale.  It is asked only after the
  * checks of the pin, and an entry lists the CIDs that the deny list was applied to, so that each hit repeats that.
  *
  * An entry is the body, the head as text, those CIDs, and a struct trailer.
@@ -21,7 +21,7 @@ static bool may_use_cache(const struct serving *s)
 {
 	if (s->api->options.gateway.cache_bytes == 0 || s->unpinned)
 		return false;
-	return s->format == FORMAT_WEB && !s->request.head && !s->request.only_if_cached;
+	return s->form.format == FORMAT_WEB && !s->request.head;
 }
 
 /* An entry from before the deny list was in use has no CIDs. */
@@ -71,11 +71,11 @@ bool reply_cache_find(struct serving *s, bool *found, struct err *err)
 		return true;
 	if (!gateway_head_parse(SLICE_OF(entry.ptr + trailer.body_len,
 					 entry.len - trailer.body_len),
-				s->req->mem, &s->forward.head, err))
+				s->req->mem, &s->head, err))
 		return false;
 	entry.len = trailer.body_len;
-	kubo_bytes_move(&s->forward.body, &entry);
-	*found = s->forward.end = true;
+	kubo_bytes_move(&s->body, &entry);
+	*found = s->end = true;
 	return true;
 }
 
@@ -89,11 +89,8 @@ void reply_cache_note_cid(struct serving *s, const struct cid *cid, bool denied)
 
 static bool is_worth_keeping(const struct serving *s)
 {
-	const struct gateway_head *head = &s->forward.head;
-	const enum reply_form form = gateway_reply_form(head);
+	const struct gateway_head *head = &s->head;
 
-	if (form != REPLY_PLAIN && form != REPLY_MAY_BE_INDEX)
-		return false;
 	if (s->status != 0 && s->status != 200)
 		return false;
 	if (head->status == 304)
@@ -101,24 +98,13 @@ static bool is_worth_keeping(const struct serving *s)
 	return head->status == 200 && head->sized && head->length <= BODY_MAX;
 }
 
-/* Rule R18: a corrupt block must not outlive its repair. */
-static bool is_verified(const struct failover *holder)
-{
-	return failover_kind(holder) == HOLDER_WHOLE && failover_checks_hashes(holder);
-}
-
 static void store_entry(struct serving *s)
 {
-	const struct gateway_head *head = &s->forward.head;
 	struct reply_caching *c = &s->caching;
 	const struct trailer trailer = { .body_len = c->entry.len,
 					 .n_cids = c->cids.len / sizeof(struct cid) };
 
-	buf_printf(&c->entry, "HTTP/1.1 %u Cached\r\n", head->status);
-	for (size_t i = 0; i < head->n_headers; i++)
-		buf_printf(&c->entry, "%.*s: %.*s\r\n", SLICE_FMT(head->headers[i].name),
-			   SLICE_FMT(head->headers[i].value));
-	buf_add_str(&c->entry, "\r\n");
+	gateway_head_write(&s->head, &c->entry);
 	buf_add_slice(&c->entry, buf_slice(&c->cids));
 	buf_add(&c->entry, &trailer, sizeof(trailer));
 	fair_cache_put(s->api->gateway_replies, s->relay.payer, c->key, buf_slice(&c->entry));
@@ -126,11 +112,11 @@ static void store_entry(struct serving *s)
 
 void reply_cache_feed(struct serving *s, struct slice piece)
 {
-	const struct gateway_head *head = &s->forward.head;
+	const struct gateway_head *head = &s->head;
 
 	if (s->caching.key.len == 0)
 		return;
-	if (is_worth_keeping(s) && is_verified(&s->forward.failover)) {
+	if (is_worth_keeping(s)) {
 		buf_add_slice(&s->caching.entry, piece);
 		if (head->status == 200 && s->caching.entry.len < head->length)
 			return;

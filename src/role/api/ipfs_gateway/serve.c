@@ -1,5 +1,4 @@
-/* The listener of the IPFS gateway: decides what may be served, and forwards it to a holder. */
-#include "base/percent.h"
+/* The listener of the IPFS gateway: decides what may be served, and streams the reply. */
 #include "role/api/ipfs_gateway/serving.h"
 
 #define PROBE_CID "bafkqaaa"
@@ -14,55 +13,67 @@ static void reply_failure(struct serving *s, const struct err *err)
 	serving_text(s, 503, "The gateway cannot answer now. Retry later.");
 }
 
-/* ---- the node's reply ---- */
+/* ---- the reply with content ---- */
 
 static void pass_reply(struct serving *s)
 {
-	const struct gateway_head *head = &s->forward.head;
+	const struct gateway_head *head = &s->head;
 
 	gateway_reply_head(head, &s->target, s->request.root, s->req->mem, s->res);
-	if (s->status)
+	if (s->status && head->status == 200)
 		s->res->status = s->status;
 	if (s->varies_by_accept)
 		http_response_header(s->res, "Vary", SLICE_LIT("Accept"));
 	if (gateway_reply_needs_sandbox(head, &s->target))
 		http_response_header(s->res, "Content-Security-Policy", SLICE_LIT(GATEWAY_SANDBOX));
 	site_correct_links(s);
-	if (!s->forward.end || (s->request.head && head->status != 304)) {
+	if (!s->end || (s->request.head && head->status != 304)) {
 		relay_stream(&s->relay,
 			     head->sized && s->page_links.n_rules == 0 ? &head->length : NULL);
 		return;
 	}
-	reply_cache_feed(s, buf_slice(&s->forward.body));
-	kubo_bytes_move(&s->res->body, &s->forward.body);
+	reply_cache_feed(s, buf_slice(&s->body));
+	kubo_bytes_move(&s->res->body, &s->body);
 	page_links_rewrite(&s->page_links, &s->res->body, true);
 	relay_count(&s->relay, s->res->body.len);
 }
 
+/* An archive has blocks beside those of its path. */
+static bool open_source(struct serving *s, struct err *err)
+{
+	const bool is_archive = s->form.format == FORMAT_CAR || s->form.format == FORMAT_TAR;
+	bool is_screened = false;
+
+	if (is_archive && !store_deny_list_used(s->api->options.store, &is_screened, err))
+		return false;
+	source_open(s, is_screened);
+	return true;
+}
+
 static bool reply_from_node(struct serving *s, struct err *err)
 {
-	enum screening screening;
-	bool replied;
+	bool replied, denied = false;
 
 	if (s->unpinned && !source_search(s, err))
 		return serving_bad_gateway(s, err);
 	if (s->source.holders.n == 0)
 		return serving_not_found(s);
-	if (!source_forward(s, err))
-		return serving_bad_gateway(s, err);
+	if (!open_source(s, err))
+		return false;
+	if (!source_resolve(s, err))
+		return serving_unread(s, err);
 	if (!site_apply_rules(s, &replied, err))
 		return false;
 	if (replied)
 		return true;
-	if (!screen_reply(s, &screening, err))
+	if (!screen_found(s, &denied, err))
 		return false;
-	if (screening == SCREEN_DENIED)
+	if (denied)
 		return serving_gone(s);
-	if (screening == SCREEN_IMPOSSIBLE)
-		return serving_text(s, 406,
-				    "This gateway has a deny list, which it cannot apply to a tar. "
-				    "Use format=car.");
-	pass_reply(s);
+	if (!render_reply(s, &replied, err))
+		return false;
+	if (!replied)
+		pass_reply(s);
 	return true;
 }
 
@@ -82,25 +93,37 @@ static void refuse(void *ctx, bool own_fault, const char *why)
 		       arena_printf(s->req->mem, "Retry later: %s.", why));
 }
 
+static bool read_body(struct serving *s, struct buf *out, struct err *err)
+{
+	if (s->body.len > 0 || s->end) {
+		kubo_bytes_move(out, &s->body);
+		return true;
+	}
+	return s->forward.call ? forward_read(&s->forward, out, &s->end, err)
+			       : download_read(s->download, out, &s->end, err);
+}
+
 static bool read_piece(void *ctx, struct buf *out, bool *end, struct err *err)
 {
 	struct serving *s = ctx;
 
-	if (!forward_read(&s->forward, out, end, err))
+	if (!read_body(s, out, err))
 		return false;
+	*end = s->end;
 	if (out->len > 0 && !source_keep_payer(s, err))
 		return false;
 	reply_cache_feed(s, buf_slice(out));
 	page_links_rewrite(&s->page_links, out, *end);
-	return car_screen_check(&s->screen, out, err);
+	return true;
 }
 
-static void close_forward(void *ctx)
+static void close_sources(void *ctx)
 {
 	struct serving *s = ctx;
 
 	forward_close(&s->forward);
-	car_screen_close(&s->screen);
+	download_close(s->download);
+	buf_free(&s->body);
 	page_links_close(&s->page_links);
 	reply_cache_close(s);
 }
@@ -118,7 +141,7 @@ static bool reply_with_content(struct serving *s, struct err *err)
 	}
 	metrics_add(s->api->options.metrics, METRIC_GATEWAY_CACHE_HITS, 0, 0, 1);
 	pass_reply(s);
-	close_forward(s);
+	close_sources(s);
 	return true;
 }
 
@@ -197,23 +220,8 @@ static bool is_probe(const struct serving *s)
 	       slice_eq_str(s->target.root, PROBE_CID);
 }
 
-/* Kubo reads a malformed query in its own way, and must not find another format in it. */
-static void add_block_query(const struct serving *s, struct buf *out)
-{
-	static const char *const kept[] = { "filename", "download" };
-
-	buf_add_str(out, "?format=raw");
-	for (size_t i = 0; i < ARRAY_LEN(kept); i++) {
-		const struct slice value = gateway_query_value(s->req, kept[i]);
-
-		if (value.len > 0)
-			buf_printf(out, "&%s=%s", kept[i], percent_encode(value, s->req->mem));
-	}
-}
-
 static void make_request(struct serving *s, const char *label)
 {
-	const bool block_only = s->source.root_only && cid_codec(&s->root) != CODEC_RAW;
 	struct forward_request *r = &s->request;
 	CLEANUP(buf_free) struct buf text = { 0 };
 	struct arena *mem = s->req->mem;
@@ -221,39 +229,31 @@ static void make_request(struct serving *s, const char *label)
 
 	cid_text(&s->root, 0, root);
 	r->head = s->req->method == METHOD_HEAD;
-	r->only_if_cached = gateway_only_if_cached(s->req);
-	r->precheck = gateway_precheck_of(s->req);
-	r->unpinned = s->unpinned;
 	r->own_origin = gateway_target_has_origin(&s->target) && label;
 	r->root = r->own_origin       ? label
 		  : s->target.is_name ? root
 				      : (const char *)s->target.root.ptr;
-	r->dag_path = s->target.dag_path;
 	gateway_add_escaped(&text, s->target.path);
-	if (block_only) {
-		add_block_query(s, &text);
-	} else if (s->req->query.len > 0) {
+	if (s->req->query.len > 0) {
 		buf_add_byte(&text, '?');
 		gateway_add_escaped(&text, s->req->query);
 	}
 	r->path = arena_copy(mem, buf_slice(&text));
 	text.len = 0;
-	if (block_only)
-		buf_add_str(&text, "\nAccept: application/vnd.ipld.raw");
-	else
-		gateway_request_headers(s->req, &text);
+	gateway_request_headers(s->req, &text);
 	r->headers = arena_copy(mem, buf_slice(&text));
 }
 
 static bool serve_target(struct serving *s, struct err *err)
 {
-	static const struct relay_ops ops = { begin, refuse, read_piece, close_forward };
+	static const struct relay_ops ops = { begin, refuse, read_piece, close_sources };
 	struct published_version version = { 0 };
 	struct arena *mem = s->req->mem;
 	bool denied = false, is_closed;
 	const char *label;
 
-	s->format = gateway_format_of(s->req);
+	s->form = gateway_form_of(s->req);
+	s->conditions = file_conditions_of(s->req);
 	if (is_probe(s))
 		return serving_probe(s);
 	if (!find_root(s, &version, err) ||
@@ -272,7 +272,7 @@ static bool serve_target(struct serving *s, struct err *err)
 		return false;
 	if (denied)
 		return serving_gone(s);
-	if (s->target.is_name && s->format == FORMAT_IPNS_RECORD)
+	if (s->target.is_name && s->form.format == FORMAT_IPNS_RECORD)
 		return serving_record(s, &version.record);
 	if (!source_find(s, err))
 		return false;

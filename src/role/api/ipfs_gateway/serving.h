@@ -1,11 +1,12 @@
 /* serving.h -- one request to the gateway, and the steps that serve it; private to this folder. */
 #pragma once
 
-#include "content/car_screen.h"
 #include "content/forward.h"
 #include "content/links.h"
 #include "content/published.h"
 #include "role/api/availability.h"
+#include "role/api/ipfs_gateway/conditions.h"
+#include "role/api/ipfs_gateway/format.h"
 #include "role/api/ipfs_gateway/page_links.h"
 #include "role/api/ipfs_gateway/target.h"
 #include "role/api/relay.h"
@@ -13,6 +14,14 @@
 struct reply_caching {    /* a reply on its way into the cache */
 	struct slice key; /* empty: it will not be stored */
 	struct buf entry, cids;
+};
+
+struct found { /* at the target's path */
+	struct dag_node node;
+	struct dag_node
+		index; /* the index.html of a directory, if a page is asked for; else absent */
+	const struct cid *segments; /* as in struct dag_trail */
+	size_t n_segments;
 };
 
 struct serving { /* in the arena of its request */
@@ -25,7 +34,9 @@ struct serving { /* in the arena of its request */
 	/* What is asked for. */
 	bool has_target; /* the request names a root */
 	struct gateway_target target;
-	enum gateway_format format;
+	struct gateway_form form;
+	struct file_conditions conditions;
+	bool is_rewritten;     /* by a site's rule, so that the query does not apply */
 	struct ipns_name name; /* if the target is one */
 	struct cid root;
 
@@ -34,11 +45,17 @@ struct serving { /* in the arena of its request */
 	struct link_route route; /* from a recursive pin down to `root`; empty without one */
 	bool unpinned;           /* source_search() must find the holder */
 
-	struct forward_request request;
+	struct download *download;
+	struct found found;
+	struct forward_request request; /* the client's, as a node would get it */
 	struct forward forward;
+
+	/* The reply.  The rest of its body comes from `forward` if that has a call, and else from `download`. */
+	struct gateway_head head;
+	struct buf body;
+	bool end;
 	unsigned status; /* in place of the node's 200, for a site's error page; 0: none */
 	bool varies_by_accept;
-	struct car_screen screen;
 	struct page_links page_links;
 	struct reply_caching caching;
 	struct relay relay;
@@ -65,6 +82,9 @@ bool serving_gone(struct serving *s);
 /* 502, with the text of `err`.  It counts against the availability, unless the content is at fault. */
 bool serving_bad_gateway(struct serving *s, const struct err *err);
 
+/* For a failure of s->download.  False if the store has failed, which is not replied to. */
+bool serving_unread(struct serving *s, const struct err *err);
+
 /* To OPTIONS, and to a method that is not allowed. */
 bool serving_methods(struct serving *s);
 
@@ -88,29 +108,56 @@ bool source_keep_payer(struct serving *s, struct err *err) MUST_CHECK;
 /* For s->unpinned: sets s->source from what the nodes say. */
 bool source_search(struct serving *s, struct err *err) MUST_CHECK;
 
-/* Sends s->request to the holders, in place of an earlier one.  The links of a raw block in the reply
- * are remembered.  The error has a text for the client. */
-bool source_forward(struct serving *s, struct err *err) MUST_CHECK;
+/* A new attempt on each of the holders. */
+struct failover source_failover(const struct serving *s);
+
+/* Sets s->download.  `is_screened`: the deny list applies to each of its blocks. */
+void source_open(struct serving *s, bool is_screened);
+
+/* Sets s->found.  It fails as s->download does. */
+bool source_resolve(struct serving *s, struct err *err) MUST_CHECK;
+
+/* Remembers the links of the block that was found, before a client has it and asks for them. */
+bool source_remember_links(struct serving *s, struct err *err) MUST_CHECK;
+
+/* ---- render.c: the reply for what was found ---- */
+
+/* Sets the reply, or *replied.  It fails only if the store does. */
+bool render_reply(struct serving *s, bool *replied, struct err *err) MUST_CHECK;
+
+/* ---- node_heads.c: what the nodes' gateways say about a reply that is made here.  The errors are for the client. ---- */
+
+/* The head of a holder's reply to a HEAD request. */
+bool node_head_ask(struct serving *s, const struct forward_request *request,
+		   struct gateway_head *out, struct err *err) MUST_CHECK;
+
+/* The head of a node's reply for a tiny file with that extension, or for a block if the reply is `trustless`.  It has the
+ * headers of the node's configuration.  *type is the extension's, or NULL. */
+bool node_head_of_sample(struct serving *s, bool trustless, struct slice extension,
+			 struct gateway_head *out, const struct slice **type,
+			 struct err *err) MUST_CHECK;
+
+/* The type that a node finds in the first bytes of a file, which s->download has just read.  NULL if it names none. */
+bool node_head_type(struct serving *s, const struct cid *file, const struct slice **type,
+		    struct err *err) MUST_CHECK;
 
 /* ---- screen.c: the deny list ---- */
 
 /* Sets *denied if `cid` is on the list, and leaves it otherwise. */
 bool screen_cid(struct serving *s, const struct cid *cid, bool *denied, struct err *err) MUST_CHECK;
 
-enum screening { SCREEN_PASSED, SCREEN_DENIED, SCREEN_IMPOSSIBLE };
-
-/* Applies the list to the node's reply.  A 304 counts, because it lets a cache go on serving. */
-bool screen_reply(struct serving *s, enum screening *out, struct err *err) MUST_CHECK;
+/* Applies the list to the CIDs of s->found.  That comes before a 304 too, which lets a cache go on serving. */
+bool screen_found(struct serving *s, bool *denied, struct err *err) MUST_CHECK;
 
 /* ---- reply_cache.c ---- */
 
-/* Sets s->forward to the whole reply to s->request, if that is cached and passes the deny list. */
+/* Sets the whole reply to s->request, if that is cached and passes the deny list. */
 bool reply_cache_find(struct serving *s, bool *found, struct err *err) MUST_CHECK;
 
 /* After a miss: notes a CID that the deny list was applied to. */
 void reply_cache_note_cid(struct serving *s, const struct cid *cid, bool denied);
 
-/* After a miss: takes the next piece of the node's body, and stores the reply once it is whole. */
+/* After a miss: takes the next piece of the body, and stores the reply once it is whole. */
 void reply_cache_feed(struct serving *s, struct slice piece);
 
 /* Releases what was not stored.  It may be called again. */
@@ -118,12 +165,12 @@ void reply_cache_close(struct serving *s);
 
 /* ---- site.c: what a website needs beyond its files ---- */
 
-/* If the node has no page for the path, tries the site's _redirects, PATH.html and 404.html.  Then either *replied is
- * set, or s->forward has the reply to pass on. */
+/* If the path has no page, tries the site's _redirects, PATH.html and 404.html.  Then either *replied is set, or s->found
+ * is what to send. */
 bool site_apply_rules(struct serving *s, bool *replied, struct err *err) MUST_CHECK;
 
 /* Whether a rule may answer the path differently if the client accepts HTML.  Ask before the rules are applied. */
 bool site_varies_by_accept(const struct serving *s);
 
-/* Sets s->page_links up for the node's reply. */
+/* Sets s->page_links up for the reply. */
 void site_correct_links(struct serving *s);

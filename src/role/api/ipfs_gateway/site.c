@@ -10,28 +10,41 @@
 
 /* ---- _redirects ---- */
 
+/* These two set *replied and return false if the holders fail.  No deny list applies to a page's download, so the store cannot. */
+
+static bool look_up(struct serving *s, struct slice path, struct dag_node *out, bool *replied)
+{
+	struct err why;
+
+	if (dag_lookup(download_source(s->download), &s->root, path, out, NULL, &why))
+		return true;
+	*replied = serving_bad_gateway(s, &why);
+	return false;
+}
+
+static bool read_file(struct serving *s, const struct dag_node *file, struct buf *out,
+		      bool *replied)
+{
+	struct err why;
+
+	if (dag_read_start(download_source(s->download), file, REDIRECTS_MAX + 1, out, &why))
+		return true;
+	*replied = serving_bad_gateway(s, &why);
+	return false;
+}
+
 /* *out stays empty if the site has no such file, or it is denied. */
 static bool read_rules(struct serving *s, struct buf *out, bool *replied, struct err *err)
 {
+	struct dag_node file;
 	bool denied = false;
-	struct cid file;
-	struct err why;
-	bool ok = forward_resolve(&s->forward, s->request.root, SLICE_LIT("/_redirects"),
-				  s->req->mem, &file, &why);
 
-	if (ok && file.len > 0) {
-		if (!screen_cid(s, &file, &denied, err))
-			return false;
-		ok = denied || forward_cat(&s->forward, &file, REDIRECTS_MAX + 1, out, &why);
-	}
-	if (ok)
+	if (!look_up(s, SLICE_LIT("/_redirects"), &file, replied) || file.type != DAG_FILE)
 		return true;
-	out->len = 0;
-	if (why.code == ERR_INVALID) /* the root is no directory, or the entry is no file */
-		return true;
-	failover_blame(&s->forward.failover, &why);
-	err_set(&why, why.code, "the node did not send the site's _redirects");
-	*replied = serving_bad_gateway(s, &why);
+	if (!screen_cid(s, &file.cid, &denied, err))
+		return false;
+	if (!denied)
+		(void)read_file(s, &file, out, replied);
 	return true;
 }
 
@@ -52,8 +65,8 @@ static void reply_redirect(struct serving *s, const struct redirect *rule)
 	http_response_header(s->res, "Location", buf_slice(&location));
 }
 
-/* Asks for the rule's target below the same root.  False: replied to. */
-static bool forward_rewritten(struct serving *s, struct redirect rule)
+/* Finds the rule's target below the same root.  False: replied to. */
+static bool rewrite(struct serving *s, struct redirect rule)
 {
 	struct slice url = slice_cut(&rule.to, '#');
 	struct err why;
@@ -62,13 +75,14 @@ static bool forward_rewritten(struct serving *s, struct redirect rule)
 		return !serving_text(s, 404,
 				     "The site's _redirects names a path outside the site.");
 	s->request.path = s->target.path;
-	s->request.dag_path = s->target.dag_path;
-	if (rule.status != 200) /* an error page is sent whole, and on no condition */
-		s->request.headers = s->request.precheck.range = SLICE_LIT("");
-	if (!source_forward(s, &why))
+	s->is_rewritten = true;
+	if (rule.status != 200) { /* an error page is sent whole, and on no condition */
+		s->request.headers = SLICE_LIT("");
+		s->conditions = (struct file_conditions){ 0 };
+	}
+	if (!source_resolve(s, &why))
 		return !serving_bad_gateway(s, &why);
-	if (s->forward.head.status == 200)
-		s->status = rule.status;
+	s->status = rule.status;
 	return true;
 }
 
@@ -95,13 +109,10 @@ static bool apply_redirects(struct serving *s, unsigned *status, bool *replied, 
 	struct redirect rule;
 	struct err why;
 
-	if (!precheck_holder(&s->forward.failover, &s->root, SLICE_LIT("/_redirects"),
-			     (struct precheck){ .scope = PRECHECK_PAGE }, &why)) {
-		*replied = serving_bad_gateway(s, &why);
-		return true;
-	}
 	if (!read_rules(s, &file, replied, err))
 		return false;
+	if (*replied)
+		return true;
 	if (!find_rule(s, buf_slice(&file), &rule, &why)) {
 		*replied = serving_text(s, 500,
 					arena_printf(s->req->mem, "could not parse _redirects: %s",
@@ -110,7 +121,7 @@ static bool apply_redirects(struct serving *s, unsigned *status, bool *replied, 
 		reply_redirect(s, &rule);
 		*replied = true;
 	} else if (rule.status != 0) {
-		*replied = !forward_rewritten(s, rule);
+		*replied = !rewrite(s, rule);
 	}
 	*status = rule.status;
 	return true;
@@ -127,23 +138,15 @@ static struct slice path_with(const struct serving *s, const char *suffix)
 /* If the node fails, this sets *replied and returns false. */
 static bool exists(struct serving *s, struct slice path, bool *replied)
 {
-	struct cid found;
-	struct err why;
+	struct dag_node found;
 
 	if (*replied || path.len > DAG_PATH_MAX)
 		return false;
-	if (forward_resolve(&s->forward, s->request.root, path, s->req->mem, &found, &why))
-		return found.len > 0;
-	if (why.code == ERR_INVALID) /* the path leads through a file or a missing block */
-		return false;
-	failover_blame(&s->forward.failover, &why);
-	err_set(&why, why.code, "the node did not answer");
-	*replied = serving_bad_gateway(s, &why);
-	return false;
+	return look_up(s, path, &found, replied) && found.type != DAG_ABSENT;
 }
 
 /* False: replied to. */
-static bool forward_page(struct serving *s, struct slice path, unsigned status)
+static bool rewrite_to_page(struct serving *s, struct slice path, unsigned status)
 {
 	CLEANUP(buf_free) struct buf to = { 0 };
 
@@ -151,51 +154,38 @@ static bool forward_page(struct serving *s, struct slice path, unsigned status)
 		buf_add_byte(&to, '/');
 		percent_add(&to, slice_cut(&path, '/'), PERCENT_KEEP_UNRESERVED);
 	}
-	return forward_rewritten(
-		s, (struct redirect){ .status = status,
-				      .to = arena_copy(s->req->mem, buf_slice(&to)) });
+	return rewrite(s, (struct redirect){ .status = status,
+					     .to = arena_copy(s->req->mem, buf_slice(&to)) });
 }
 
-/* The reply to HEAD has no Etag for a listing. */
-static bool is_listing(const struct gateway_head *head)
-{
-	return gateway_reply_is_generated(head) ||
-	       (head->status == 200 && !gateway_head_get(head, "Etag"));
-}
-
-/* Kubo redirects a directory without a final slash, whether or not it has an index.html. */
 static bool prefers_html_file(struct serving *s, bool *replied)
 {
-	const struct gateway_head *head = &s->forward.head;
+	const enum dag_type type = s->found.node.type;
+	const bool is_listing = type == DAG_DIRECTORY && s->found.index.type == DAG_ABSENT;
 
-	if (s->target.dag_path.len == 0)
+	if (s->target.dag_path.len == 0 || (type != DAG_ABSENT && !is_listing))
 		return false;
-	if (head->status != 404 && head->status != 301 && !is_listing(head))
-		return false;
-	if (!exists(s, path_with(s, ".html"), replied))
-		return false;
-	return head->status != 301 ||
-	       (!exists(s, path_with(s, "/index.html"), replied) && !*replied);
+	return exists(s, path_with(s, ".html"), replied);
 }
 
 bool site_apply_rules(struct serving *s, bool *replied, struct err *err)
 {
-	const bool is_missing = s->forward.head.status == 404;
+	const bool is_missing = s->found.node.type == DAG_ABSENT;
 	const struct slice error_page = SLICE_LIT("/404.html");
 	unsigned rule_status = 0;
 
 	*replied = false;
-	if (s->format != FORMAT_WEB || !gateway_target_has_origin(&s->target))
+	if (s->form.format != FORMAT_WEB || !gateway_target_has_origin(&s->target))
 		return true;
 	if (is_missing && !apply_redirects(s, &rule_status, replied, err))
 		return false;
-	if (rule_status != 0 && s->forward.head.status != 404)
+	if (rule_status != 0 && s->found.node.type != DAG_ABSENT)
 		return true;
 	if (prefers_html_file(s, replied))
-		*replied = !forward_page(s, path_with(s, ".html"),
-					 rule_status != 0 ? rule_status : 200);
+		*replied = !rewrite_to_page(s, path_with(s, ".html"),
+					    rule_status != 0 ? rule_status : 200);
 	else if (is_missing && exists(s, error_page, replied))
-		*replied = !forward_page(s, error_page, 404);
+		*replied = !rewrite_to_page(s, error_page, 404);
 	return true;
 }
 
@@ -219,7 +209,7 @@ void site_correct_links(struct serving *s)
 	struct arena *mem = s->req->mem;
 	const char *root = s->request.root;
 
-	if (!gateway_reply_is_generated(&s->forward.head))
+	if (!gateway_reply_is_generated(&s->head))
 		return;
 	if (!s->request.own_origin) {
 		if (s->target.is_name)

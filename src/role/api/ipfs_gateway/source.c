@@ -1,13 +1,11 @@
-/* Finds the pin that allows a request to the gateway, and gets the reply from one of its holders. */
+/* Finds the pin that allows a request to the gateway, and looks the path up on its holders. */
 #include "content/stored.h"
-#include "dag/block_hash.h"
 #include "dag/block_links.h"
 #include "role/api/ipfs_gateway/serving.h"
 
 #define ROUTES_TRIED    64 /* a route that fails is detached, so this is rarely reached */
 #define DETACHED_TRIED  32 /* blocks, for one request */
 #define PAYERS_COMPARED 8  /* routes with a payer, of which the oldest is chosen */
-#define BLOCK_MAX       ((size_t)4 << 20) /* twice what Bitswap carries */
 
 /* ---- finding ---- */
 
@@ -15,7 +13,7 @@
 static bool asks_for_root_block(const struct serving *s)
 {
 	return s->target.dag_path.len == 0 &&
-	       (s->format == FORMAT_RAW || cid_codec(&s->root) == CODEC_RAW);
+	       (s->form.format == FORMAT_RAW || cid_codec(&s->root) == CODEC_RAW);
 }
 
 static bool is_recursive(const struct publication *p)
@@ -137,17 +135,15 @@ bool source_find(struct serving *s, struct err *err)
 		return true;
 	/* An opt-out does not count here: the block may be below another owner's public pin. */
 	s->unpinned = s->api->options.gateway.serves_stored;
-	s->source = (struct publication){ .root_only = s->unpinned && asks_for_root_block(s) };
+	s->source = (struct publication){ 0 };
 	return true;
 }
 
 bool source_keep_payer(struct serving *s, struct err *err)
 {
-	struct serving again = { .api = s->api,
-				 .req = s->req,
-				 .target = s->target,
-				 .format = s->format,
-				 .root = s->root };
+	struct serving again = {
+		.api = s->api, .req = s->req, .target = s->target, .form = s->form, .root = s->root
+	};
 	struct published_version version;
 
 	if (s->relay.payer.len == 0 ||
@@ -168,87 +164,63 @@ bool source_keep_payer(struct serving *s, struct err *err)
 
 bool source_search(struct serving *s, struct err *err)
 {
-	return stored_find(s->api->stored, &s->root,
-			   s->source.root_only ? STORED_BLOCK : STORED_DAG, s->req->mem,
-			   &s->source.holders, err);
+	return stored_find(s->api->stored, &s->root, s->req->mem, &s->source.holders, err);
 }
 
-/* ---- forwarding ---- */
+/* ---- reading ---- */
 
-/* The route to the raw block in the reply.  False for any other reply. */
-static bool route_of_reply(const struct serving *s, struct link_route *out)
+struct failover source_failover(const struct serving *s)
 {
-	const struct slice *roots = gateway_head_get(&s->forward.head, "X-Ipfs-Roots");
-	struct slice rest, text;
-	struct err ignored;
-	struct cid cid;
+	struct failover failover = { .loads = s->api->node_loads,
+				     .via = VIA_GATEWAY,
+				     .left = holders_copy(s->source.holders, s->req->mem) };
 
-	if (s->route.n == 0 || s->request.head || s->forward.head.status != 200)
-		return false;
-	if (!roots || gateway_reply_form(&s->forward.head) != REPLY_BLOCK)
-		return false;
-	*out = s->route;
-	rest = *roots;
-	slice_cut(&rest, ','); /* s->root */
-	while (http_list_next(&rest, &text)) {
-		if (!cid_parse(text, &cid, NULL, &ignored))
-			return false;
-		*out = link_route_extend(*out, &cid, s->req->mem);
-	}
-	return true;
-}
-
-/* The links must be known before the client has the block, so it is read whole. */
-static bool remember_links(struct serving *s, struct err *err)
-{
-	struct forward *f = &s->forward;
-	struct link_route route;
-	const struct cid *cid;
-
-	if (!route_of_reply(s, &route))
-		return true;
-	cid = &route.at[route.n - 1];
-	if (!block_may_have_links(cid))
-		return true;
-	if (!forward_read_ahead(f, BLOCK_MAX, err))
-		return false;
-	if (!f->end)
-		return true;
-	if (block_can_check(cid) && !block_matches(cid, buf_slice(&f->body)))
-		return err_set(err, ERR_CORRUPT, "it sent a block that does not match its CID");
-	links_add(s->api->links, s->source.owner, route, buf_slice(&f->body));
-	return true;
-}
-
-static bool is_unverified(const struct serving *s)
-{
-	if (s->request.head || failover_kind(&s->forward.failover) == HOLDER_WHOLE)
-		return false;
-	return !gateway_precheck_covers(s->request.precheck, &s->forward.head);
-}
-
-bool source_forward(struct serving *s, struct err *err)
-{
-	struct arena *mem = s->req->mem;
-	const struct holders left = holders_copy(s->source.holders, mem);
-
-	forward_close(&s->forward);
-	s->forward = (struct forward){
-		.failover = { .loads = s->api->node_loads, .via = VIA_GATEWAY, .left = left },
-	};
 	if (!s->unpinned) {
-		s->forward.failover.cid = cid_slice(s->route.n > 0 ? &s->route.at[0] : &s->root);
-		s->forward.failover.owner = s->source.owner;
+		failover.cid = cid_slice(s->route.n > 0 ? &s->route.at[0] : &s->root);
+		failover.owner = s->source.owner;
 	}
-	while (forward_start(&s->forward, &s->request, mem, err)) {
-		if (is_unverified(s))
-			return err_set(err, ERR_CORRUPT,
-				       "no node has a whole copy, and this form of reply cannot be "
-				       "verified");
-		if (remember_links(s, err))
-			return true;
-		failover_blame(&s->forward.failover, err);
-		forward_close(&s->forward);
-	}
-	return false;
+	return failover;
+}
+
+void source_open(struct serving *s, bool is_screened)
+{
+	const struct block_source source = {
+		.failover = source_failover(s),
+		.store = is_screened ? s->api->options.store : NULL,
+		.directories = s->unpinned ? NULL : s->api->gateway_replies,
+	};
+
+	s->download = download_new(&source, s->req->mem);
+}
+
+bool source_resolve(struct serving *s, struct err *err)
+{
+	const struct buf *segments = &download_trail(s->download)->segments;
+	struct found *found = &s->found;
+
+	*found = (struct found){ 0 };
+	if (!download_find(s->download, &s->root, s->target.dag_path, &found->node, err))
+		return false;
+	found->n_segments = segments->len / sizeof(struct cid);
+	found->segments = (const void *)arena_copy(s->req->mem, buf_slice(segments)).ptr;
+	if (found->node.type != DAG_DIRECTORY || s->form.format != FORMAT_WEB)
+		return true;
+	return download_find(s->download, &found->node.cid, SLICE_LIT("/index.html"), &found->index,
+			     err);
+}
+
+bool source_remember_links(struct serving *s, struct err *err)
+{
+	const struct cid *cid = &s->found.node.cid;
+	struct link_route route = s->route;
+	struct slice block;
+
+	if (route.n == 0 || !block_may_have_links(cid))
+		return true;
+	if (!block_source_get(download_source(s->download), cid, false, &block, err))
+		return false;
+	for (size_t i = 1; i < s->found.n_segments; i++)
+		route = link_route_extend(route, &s->found.segments[i], s->req->mem);
+	links_add(s->api->links, s->source.owner, route, block);
+	return true;
 }

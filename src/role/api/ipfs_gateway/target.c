@@ -2,7 +2,6 @@
 
 #include <ctype.h>
 
-#include "content/byte_range.h"
 #include "content/dag_path.h"
 #include "net/url.h"
 
@@ -251,6 +250,8 @@ void gateway_request_headers(const struct http_request *req, struct buf *out)
 		"Range",         "Service-Worker",
 	};
 
+	if (gateway_only_if_cached(req))
+		buf_add_str(out, "\nCache-Control: only-if-cached");
 	for (size_t i = 0; i < req->n_headers; i++) {
 		const struct http_header *h = &req->headers[i];
 
@@ -271,36 +272,6 @@ struct slice gateway_query_value(const struct http_request *req, const char *nam
 		if (slice_eq_str(key, name))
 			return value;
 	return SLICE_LIT("");
-}
-
-enum gateway_format gateway_format_of(const struct http_request *req)
-{
-	static const struct {
-		const char *name, *type; /* the start of the media type */
-		enum gateway_format format;
-	} formats[] = {
-		{ .name = "raw", .type = "application/vnd.ipld.raw", .format = FORMAT_RAW },
-		{ .name = "car", .type = "application/vnd.ipld.car", .format = FORMAT_CAR },
-		{ .name = "ipns-record",
-		  .type = "application/vnd.ipfs.ipns-record",
-		  .format = FORMAT_IPNS_RECORD },
-		{ .name = "dag-json", .type = "application/vnd.ipld.dag-", .format = FORMAT_OTHER },
-		{ .name = "tar", .type = "application/x-tar", .format = FORMAT_OTHER },
-	};
-	const struct slice name = gateway_query_value(req, "format");
-	const struct slice *accept = http_header_get(req, "Accept");
-	struct slice types = accept ? *accept : SLICE_LIT(""), type;
-
-	for (size_t i = 0; i < ARRAY_LEN(formats); i++)
-		if (slice_eq_str(name, formats[i].name))
-			return formats[i].format;
-	if (name.len > 0)
-		return FORMAT_OTHER;
-	while (http_list_next(&types, &type))
-		for (size_t i = 0; i < ARRAY_LEN(formats); i++)
-			if (slice_starts_with(type, formats[i].type))
-				return formats[i].format;
-	return FORMAT_WEB;
 }
 
 bool gateway_accepts_html(const struct http_request *req)
@@ -342,28 +313,6 @@ const char *gateway_scheme(const struct http_request *req, bool proxied, const c
 	if (req->tls || slice_starts_with(slice_str(public_url), "https:"))
 		return "https:";
 	return proxied && !*public_url ? "" : "http:";
-}
-
-/* Kubo ends the Etag with the format.  Content-Type is no proof, because ?filename= changes it; the
- * reply then has a Content-Disposition. */
-enum reply_form gateway_reply_form(const struct gateway_head *head)
-{
-	const struct slice *etag = gateway_head_get(head, "Etag");
-	const struct slice *type = gateway_head_get(head, "Content-Type");
-	struct slice format = etag ? *etag : SLICE_LIT("");
-
-	slice_cut(&format, '.');
-	if (slice_starts_with(format, "car"))
-		return REPLY_CAR;
-	if (slice_starts_with(format, "x-tar"))
-		return REPLY_TAR;
-	if (slice_starts_with(format, "raw"))
-		return REPLY_BLOCK;
-	return !type || slice_starts_with(*type, "text/html") ||
-			       slice_starts_with(*type, "multipart/") ||
-			       gateway_head_get(head, "Content-Disposition")
-		       ? REPLY_MAY_BE_INDEX
-		       : REPLY_PLAIN;
 }
 
 bool gateway_reply_is_generated(const struct gateway_head *head)
@@ -469,32 +418,4 @@ void gateway_reply_head(const struct gateway_head *head, const struct gateway_ta
 	if (target->is_name)
 		http_response_header(res, "Cache-Control",
 				     slice_str(caching_of_name(target, head->status)));
-}
-
-struct precheck gateway_precheck_of(const struct http_request *req)
-{
-	const enum gateway_format format = gateway_format_of(req);
-	const struct slice *range = http_header_get(req, "Range");
-	struct precheck page = { .scope = PRECHECK_PAGE };
-
-	if (format != FORMAT_WEB)
-		return (struct precheck){ .scope = format == FORMAT_RAW ? PRECHECK_BLOCK
-									: PRECHECK_DAG };
-	if (range && !http_header_get(req, "If-Range"))
-		page.range = *range;
-	return page;
-}
-
-bool gateway_precheck_covers(struct precheck checked, const struct gateway_head *head)
-{
-	const enum reply_form form = gateway_reply_form(head);
-
-	if (head->status / 100 != 2 || checked.scope == PRECHECK_DAG || form == REPLY_BLOCK)
-		return true;
-	if (checked.scope == PRECHECK_BLOCK || form == REPLY_CAR || form == REPLY_TAR)
-		return false;
-	if (head->status == 206 || gateway_reply_is_generated(head))
-		return true;
-	return byte_range_parse(checked.range, head->sized ? head->length : UINT64_MAX).status !=
-	       206;
 }

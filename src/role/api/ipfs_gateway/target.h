@@ -1,7 +1,6 @@
 /* target.h -- what a request to the gateway names, and which headers cross it.  Pure. */
 #pragma once
 
-#include "content/precheck.h"
 #include "kubo/gateway_call.h"
 #include "model/cid.h"
 #include "model/ipns.h"
@@ -86,17 +85,6 @@ void gateway_request_headers(const struct http_request *req, struct buf *out);
 /* The decoded value of the first query parameter of that name; empty if there is none. */
 struct slice gateway_query_value(const struct http_request *req, const char *name);
 
-enum gateway_format {
-	FORMAT_WEB, /* a file or a listing */
-	FORMAT_RAW,
-	FORMAT_CAR,
-	FORMAT_IPNS_RECORD,
-	FORMAT_OTHER,
-};
-
-/* The format that ?format= or else Accept asks for. */
-enum gateway_format gateway_format_of(const struct http_request *req);
-
 /* Whether Accept names HTML, as it does when a browser opens a page. */
 bool gateway_accepts_html(const struct http_request *req);
 
@@ -110,17 +98,6 @@ struct slice gateway_forwarded_value(const struct http_request *req, const char 
  * could take the client off TLS. */
 const char *gateway_scheme(const struct http_request *req, bool proxied, const char *public_url);
 
-enum reply_form {
-	REPLY_PLAIN,
-	REPLY_BLOCK,
-	REPLY_MAY_BE_INDEX, /* of a directory; its CID is not among those of the path */
-	REPLY_CAR,
-	REPLY_TAR,
-};
-
-/* What a node's reply of status 2xx or 304 holds. */
-enum reply_form gateway_reply_form(const struct gateway_head *head);
-
 /* It allows everything except allow-same-origin, so a page runs but has no origin to share. */
 #define GATEWAY_SANDBOX                                                                      \
 	"sandbox allow-downloads allow-forms allow-modals allow-orientation-lock "           \
@@ -131,12 +108,6 @@ enum reply_form gateway_reply_form(const struct gateway_head *head);
 /* Whether a browser could run the reply's scripts in an origin that other roots share. */
 bool gateway_reply_needs_sandbox(const struct gateway_head *head,
 				 const struct gateway_target *target);
-
-/* What must be verified before a damaged copy answers the request. */
-struct precheck gateway_precheck_of(const struct http_request *req);
-
-/* False if the node has understood the request differently, and sends more than that. */
-bool gateway_precheck_covers(struct precheck checked, const struct gateway_head *head);
 
 /* Whether the reply is a page that Kubo has made of a directory or of a DAG node. */
 bool gateway_reply_is_generated(const struct gateway_head *head);

@@ -69,32 +69,6 @@ static void only_a_foreign_domain_may_be_a_site(void **state UNUSED)
 	}
 }
 
-static void the_query_decides_the_format_before_accept(void **state UNUSED)
-{
-	static const struct {
-		const char *query, *accept;
-		enum gateway_format format;
-	} rows[] = {
-		{ "", "text/html, application/json", FORMAT_WEB },
-		{ "a=b&format=raw&format=car", "application/vnd.ipld.car", FORMAT_RAW },
-		{ "format=", "*/*, application/vnd.ipld.car; version=1", FORMAT_CAR },
-		{ "format=json", "application/vnd.ipld.raw", FORMAT_OTHER },
-		{ "", "application/vnd.ipld.dag-cbor, application/vnd.ipld.raw", FORMAT_OTHER },
-	};
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-
-	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-		const struct http_header accept = { SLICE_LIT("Accept"),
-						    slice_str(rows[i].accept) };
-		const struct http_request req = { .mem = mem,
-						  .query = slice_str(rows[i].query),
-						  .headers = &accept,
-						  .n_headers = 1 };
-
-		assert_int_equal(gateway_format_of(&req), rows[i].format);
-	}
-}
-
 static void a_redirect_never_takes_a_client_off_tls(void **state UNUSED)
 {
 	const struct http_header proto = { SLICE_LIT("x-forwarded-proto"),
@@ -182,52 +156,6 @@ static void the_content_path_of_a_reply_is_below_the_name(void **state UNUSED)
 	}
 }
 
-static void a_reply_must_stay_within_what_was_verified(void **state UNUSED)
-{
-	static const struct {
-		const char *range, *etag;
-		enum precheck_scope scope;
-		unsigned status;
-		bool covered;
-	} cases[] = {
-		{ .scope = PRECHECK_PAGE,
-		  .range = "",
-		  .etag = "c",
-		  .status = 200,
-		  .covered = true },
-		{ .scope = PRECHECK_PAGE, .range = "", .etag = "c.x-tar", .status = 200 },
-		{ .scope = PRECHECK_DAG,
-		  .range = "",
-		  .etag = "c.car",
-		  .status = 200,
-		  .covered = true },
-		{ .scope = PRECHECK_BLOCK, .range = "", .etag = "c", .status = 200 },
-		{ .scope = PRECHECK_BLOCK,
-		  .range = "",
-		  .etag = "",
-		  .status = 404,
-		  .covered = true },
-		{ .scope = PRECHECK_PAGE, .range = "bytes=0-1", .etag = "c", .status = 200 },
-		{ .scope = PRECHECK_PAGE,
-		  .range = "bytes=0-1",
-		  .etag = "c",
-		  .status = 206,
-		  .covered = true },
-	};
-
-	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		const struct http_header etag = { .name = SLICE_LIT("Etag"),
-						  .value = slice_str(cases[i].etag) };
-		const struct gateway_head head = { .status = cases[i].status,
-						   .headers = &etag,
-						   .n_headers = 1 };
-		const struct precheck checked = { .scope = cases[i].scope,
-						  .range = slice_str(cases[i].range) };
-
-		assert_int_equal(gateway_precheck_covers(checked, &head), cases[i].covered);
-	}
-}
-
 static void a_host_is_the_gateways_own_below_it_or_foreign(void **state UNUSED)
 {
 	assert_int_equal(gateway_host_kind("gw.test", "gw.test", ""), GATEWAY_HOST_OWN);
@@ -256,10 +184,8 @@ static void a_published_name_has_the_best_address_that_is_configured(void **stat
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(a_reply_must_stay_within_what_was_verified),
 		cmocka_unit_test(finds_the_root_and_its_path),
 		cmocka_unit_test(only_a_foreign_domain_may_be_a_site),
-		cmocka_unit_test(the_query_decides_the_format_before_accept),
 		cmocka_unit_test(a_redirect_never_takes_a_client_off_tls),
 		cmocka_unit_test(makes_labels),
 		cmocka_unit_test(a_reply_for_a_name_stays_below_it_and_expires),
