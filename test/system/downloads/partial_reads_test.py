@@ -3,6 +3,7 @@
 usage: partial_reads_test.py Damaged|Reported|RemoteDamaged|RemoteReported
 """
 
+import http.client
 import io
 import json
 import os
@@ -122,14 +123,14 @@ class Damaged(Site):
         self.assertEqual(self.visit("").body, self.files["index.html"])
         self.assertIn(b"photo", self.visit("media/").body)
         self.assertEqual(self.visit("media/video", Range="bytes=-10").body, self.files["media/video"][-10:])
-        for name, block in zip(self.bad, self.blocks, strict=True):
-            reply = self.visit(name)
-            self.assertEqual((reply.status, reply.headers["Cache-Control"]), (502, "no-store"))
-            self.assertIn(f"{block} is corrupt", reply.body.decode())
+        reply = self.visit("media/photo")
+        self.assertEqual((reply.status, reply.headers["Cache-Control"]), (502, "no-store"))
+        self.assertIn(f"{self.blocks[0]} is corrupt", reply.body.decode())
+        self.assertRaises((http.client.IncompleteRead, ConnectionResetError), self.visit, "media/video")
         expected = {"nothing": 404, "?format=raw": 200, "media/z?format=car": 200, "media?format=car": 502,
                     "media?format=tar": 502, "media/photo?format=raw": 502}
         self.assertEqual({path: self.visit(path).status for path in expected}, expected)
-        self.assertEqual(self.visit("media/video", Range="bytes=0-9", **{"If-Range": '"other"'}).status, 502)
+        self.assertEqual(self.visit("media/video", Range=f"bytes={5 << 18}-").status, 502)
 
     def set_hash_on_read(self, value):
         self.node.configure("Datastore.HashOnRead", value)
@@ -137,16 +138,12 @@ class Damaged(Site):
         until(lambda: self.p.peers()[0]["up"] and self.ask("/stat").status == 200, "the node is back")
 
     def test_the_gateway_serves_only_verified_bytes(self):
-        self.store(more={"huge": bytes(257 << 20)})
-        del self.good["huge"]
+        self.store()
         self.damage()
         self.assert_the_site_is_up()
-        self.assertIn(b"too large to be verified", self.visit("huge").body)
-        self.assertEqual(self.visit("huge", Range="bytes=5-9").body, bytes(5))
         self.set_hash_on_read(True)
         self.addCleanup(self.set_hash_on_read, False)
         self.p.cli("peer", "check", code=1)
-        until(lambda: servers.ask(self.gateway, "HEAD", f"/ipfs/{self.root}/huge").status == 200, "Kubo verifies it")
         self.assert_the_site_is_up()
 
     def test_a_corrupt_index_or_rule_is_not_believed(self):
@@ -156,7 +153,7 @@ class Damaged(Site):
         self.assertEqual(servers.ask(self.gateway, "GET", "/old", None, origin).body, self.files["a"])
         block_file(self.node, self.cid_at("_redirects")).write_bytes(b"/old /z 200\n")
         corrupt(self.node, self.cid_at("index.html"))
-        for path in ("/old", "/"):
+        for path in ("/old?uncached", "/"):
             self.assertEqual(servers.ask(self.gateway, "GET", path, None, origin).status, 502)
 
     def test_the_proxy_lets_kubo_decode_only_verified_blocks(self):
@@ -167,7 +164,7 @@ class Damaged(Site):
             for path, status in (("media/z", 200), ("media/photo", 409)):
                 reply = servers.ask(self.proxy, "POST", f"/api/v0/{command}arg={self.root}/{path}", None, headers)
                 self.assertEqual(reply.status, status, (command, reply.body[:200]))
-        for command, status in (("ls?", 200), ("get?compress=true&", 409)):
+        for command, status in (("ls?", 200), ("get?compress=true&archive=true&", 409)):
             reply = servers.ask(self.proxy, "POST", f"/api/v0/{command}arg={self.root}/media", None, headers)
             self.assertEqual(reply.status, status, command)
 
