@@ -3,12 +3,15 @@
 #include <assert.h>
 
 #include "dag/block_hash.h"
+#include "dag/open_links.h"
 #include "dag/unixfs.h"
 #include "kubo/classify.h"
 
 #define KEPT_BYTES_MAX  ((size_t)4 << 20)
 #define KEPT_BLOCKS_MAX 1024
 #define LEAF_MISSES_MAX 16
+#define LISTING_CREDIT  ((uint64_t)1 << 20)
+#define ENTRY_CREDIT    ((uint64_t)128 << 10) /* about what a call of its own costs */
 
 bool block_source_screen(struct block_source *s, const struct cid *cid, struct err *err)
 {
@@ -223,6 +226,40 @@ bool block_source_get(struct block_source *s, const struct cid *cid, bool whole,
 		      struct err *err)
 {
 	return begin_block(s, cid, err) && get_from_any(s, cid, whole, out, err);
+}
+
+/* Any failure only ends the stream, because it may concern a block that is not listed. */
+static void pass_over_until(struct block_source *s, const struct cid *cid)
+{
+	const struct car_block *next;
+	struct err ignored;
+
+	s->listing_credit += ENTRY_CREDIT;
+	while (block_stream_peek(&s->outer, s->failover.link, &next, &ignored) && next) {
+		const uint64_t cost = next->data.len + OPEN_LINKS_BLOCK_COST;
+
+		if (cid_eq(&next->cid, cid) || dag_reader_has_met(s->outer.reader, cid))
+			return;
+		if (cost >= s->listing_credit)
+			break;
+		s->listing_credit -= cost;
+		block_stream_pop(&s->outer);
+	}
+	block_stream_close(&s->outer);
+}
+
+bool block_source_get_listed(struct block_source *s, const struct cid *directory,
+			     const struct cid *cid, struct slice *out, struct err *err)
+{
+	if (!begin_block(s, cid, err))
+		return false;
+	if (s->listing_credit == 0 && !cid_eq(cid, directory)) {
+		s->listing_credit = LISTING_CREDIT;
+		block_stream_open(&s->outer, (struct dag_reader_options){ .root = *directory });
+	}
+	if (s->outer.reader)
+		pass_over_until(s, cid);
+	return get_from_any(s, cid, false, out, err);
 }
 
 bool block_source_preview(struct block_source *s, const struct cid *cid, struct slice *out,

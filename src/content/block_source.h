@@ -36,7 +36,9 @@ struct block_source {
 	/* Private, and zeroed at first. */
 	struct deny_batch deny;
 	struct block_stream outer, inner;
-	struct map kept; /* struct buf by CID */
+	uint64_t
+		listing_credit; /* for the blocks that `outer` passes over; 0: no listing has begun */
+	struct map kept;        /* struct buf by CID */
 	size_t kept_bytes;
 	struct cid inlined; /* holds the last inline block */
 	struct leaf_stream leaves;
@@ -51,6 +53,11 @@ bool block_source_get(struct block_source *s, const struct cid *cid, bool whole,
 bool block_source_get_part(struct block_source *s, const struct cid *file,
 			   const struct file_part *part, bool whole, struct slice *out,
 			   struct err *err) MUST_CHECK;
+
+/* The same for a shard of `directory` or the first block of an entry, which are asked for in their order.  They come from one
+ * stream of the whole directory while its entries are small. */
+bool block_source_get_listed(struct block_source *s, const struct cid *directory,
+			     const struct cid *cid, struct slice *out, struct err *err) MUST_CHECK;
 
 /* The same for a block that will be asked for again in its turn.  It does not advance an export. */
 bool block_source_preview(struct block_source *s, const struct cid *cid, struct slice *out,

@@ -28,6 +28,7 @@ struct lookup {
 	struct block_source *source;
 	struct dag_trail *trail;
 	struct buf cached;
+	struct cid last; /* is read again if a path ends inside it */
 };
 
 static void note_segment(const struct lookup *l, const struct cid *cid)
@@ -49,8 +50,9 @@ static bool get_block(struct lookup *l, const struct cid *cid, struct slice *out
 	struct block_source *source = l->source;
 	const bool uses_cache = source->directories && cid_codec(cid) == CODEC_DAG_PB;
 
-	if (l->trail)
+	if (l->trail && !cid_eq(cid, &l->last))
 		buf_add(&l->trail->blocks, cid, sizeof(*cid));
+	l->last = *cid;
 	l->cached.len = 0;
 	if (uses_cache && fair_cache_get(source->directories, cid_slice(cid), &l->cached)) {
 		*out = buf_slice(&l->cached);

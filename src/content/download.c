@@ -88,10 +88,7 @@ static bool fill(struct download *d, struct err *err)
 	case DOWNLOAD_FILE:
 	case DOWNLOAD_TAR:
 	case DOWNLOAD_WALK:
-		if (!d->is_plain)
-			return download_fill_from_walk(d, err);
-		download_fill_plainly(d);
-		return true;
+		return download_fill_from_walk(d, err);
 	case DOWNLOAD_BLOCK:
 		return fill_with_block(d, err);
 	case DOWNLOAD_CAR:
@@ -123,14 +120,6 @@ static bool fill_piece(struct download *d, struct err *err)
 	return d->piece.len > 0;
 }
 
-/* The deny list needs the CID of each part. */
-static bool may_be_plain(const struct download *d)
-{
-	if (d->part.format != DOWNLOAD_FILE || d->part.length < LARGE_BYTES || d->source.store)
-		return false;
-	return d->source.failover.link && failover_checks_hashes(&d->source.failover);
-}
-
 static void compress_piece(struct download *d, struct buf *out)
 {
 	z_stream *z = d->gzip;
@@ -158,7 +147,6 @@ bool download_start(struct download *d, const struct download_part *part, struct
 	d->part = *part;
 	failover_rewind(&d->source.failover);
 	d->end = part->format == DOWNLOAD_FILE && part->length == 0;
-	d->is_plain = may_be_plain(d);
 	while (!d->end && d->piece.len == 0) {
 		/* Only a walk is resumed, so for the others a status is better than a few bytes. */
 		if (!(part->format == DOWNLOAD_WALK ? fill_piece(d, err) : fill(d, err)))

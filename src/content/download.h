@@ -46,6 +46,7 @@ struct download_part { /* what it points to outlives the download */
 	enum car_scope scope;
 	bool repeats;        /* such a CAR has a block wherever it occurs */
 	bool progress;       /* lines of it precede the result of DOWNLOAD_DAG_STAT */
+	bool only_names;     /* Kubo's listing reads no entry */
 	int gzip_level;      /* from 1 to 9; 0: the body is not compressed */
 	const char *options; /* further parameters for Kubo, each with a leading '&'; may be NULL */
 };

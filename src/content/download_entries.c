@@ -51,7 +51,7 @@ static bool follow_link(struct download *d, const struct walk_step *step, struct
 	if (is_described_by_link(d, step)) {
 		entry.type = DAG_FILE;
 		entry.size = step->dag_size;
-	} else if (!block_source_get(&d->source, &step->cid, false, &block, err)) {
+	} else if (!block_source_get_listed(&d->source, &d->node.cid, &step->cid, &block, err)) {
 		entry.is_missing = d->source.fault == CONTENT_ABSENT;
 		if (!entry.is_missing && d->source.fault != CONTENT_DENIED)
 			return false;

@@ -41,7 +41,6 @@ struct download {
 	struct node_call *call;
 	bool has_sent;
 	bool has_kubo_objected;
-	bool is_plain; /* a file comes from download_fill_plainly() */
 };
 
 /* Each appends to d->piece, perhaps nothing, or sets d->end.  They set d->source.fault if they fail. */
@@ -57,9 +56,6 @@ bool download_fill_with_stat(struct download *d, struct err *err) MUST_CHECK;
 
 /* A CAR as a gateway sends it (download_path_car.c). */
 bool download_fill_path_car(struct download *d, struct err *err) MUST_CHECK;
-
-/* A large file from a node that checks its hashes.  After any failure, a walk takes over (download_kubo.c). */
-void download_fill_plainly(struct download *d);
 
 /* A reply that Kubo makes (download_kubo.c). */
 bool download_fill_from_kubo(struct download *d, struct err *err) MUST_CHECK;

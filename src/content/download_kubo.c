@@ -1,14 +1,14 @@
-/* Plain files, and the replies of the IPFS proxy that a node makes. */
-#include <inttypes.h>
-
+/* The replies of the IPFS proxy that a node makes. */
 #include "base/percent.h"
 #include "content/download_forms.h"
 #include "content/precheck.h"
 #include "kubo/classify.h"
 
-static enum precheck_scope scope_of(enum download_format format)
+static enum precheck_scope scope_of(const struct download_part *part)
 {
-	return format == DOWNLOAD_KUBO_LS ? PRECHECK_ENTRIES : PRECHECK_BLOCK;
+	if (part->format != DOWNLOAD_KUBO_LS)
+		return PRECHECK_BLOCK;
+	return part->only_names ? PRECHECK_SHARDS : PRECHECK_ENTRIES;
 }
 
 static bool open_call(struct download *d, struct err *err)
@@ -26,8 +26,7 @@ static bool open_call(struct download *d, struct err *err)
 		.idle_us = CONTENT_IDLE_US,
 	};
 
-	if (!precheck_holder(&d->source.failover, &d->root, d->dag_path, scope_of(d->part.format),
-			     err))
+	if (!precheck_holder(&d->source.failover, &d->root, d->dag_path, scope_of(&d->part), err))
 		return false;
 	return node_call_open(d->source.failover.link, &request, &d->call, err);
 }
@@ -71,37 +70,4 @@ bool download_fill_from_kubo(struct download *d, struct err *err)
 			return false;
 	}
 	return true;
-}
-
-static bool step_cat(struct download *d, struct kubo_step *step, struct err *err)
-{
-	if (!d->call) {
-		const struct kubo_request request = {
-			.command = arena_printf(
-				d->mem,
-				"cat?offline=true&arg=%s&offset=%" PRIu64 "&length=%" PRIu64,
-				cid_string(&d->node.cid).text, d->part.offset, d->part.length),
-			.idle_us = CONTENT_IDLE_US,
-		};
-
-		if (!node_call_open(d->source.failover.link, &request, &d->call, err))
-			return false;
-	}
-	return node_call_step(d->call, step, err);
-}
-
-void download_fill_plainly(struct download *d)
-{
-	struct kubo_step step = { .last = true, .wait_us = US_PER_S, .reply = &d->piece };
-	struct err ignored;
-	const bool ok = step_cat(d, &step, &ignored);
-
-	if (d->piece.len > d->part.length)
-		d->piece.len = d->part.length;
-	d->part.offset += d->piece.len;
-	d->part.length -= d->piece.len;
-	d->end = d->part.length == 0;
-	d->is_plain = ok && !step.done;
-	if (!d->is_plain)
-		node_call_free(TAKE(d->call));
 }

@@ -7,13 +7,10 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "kubo/classify.h"
-#include "service/node_checks.h"
-#include "service/scrub_state.h"
 #include "store/fallback.h"
 
 #define LOAD_SLOTS      1024 /* peers that share one are only balanced less well */
 #define SUSPECTED_SLOTS 4096
-#define CHECKS_US       (10 * US_PER_S) /* how long it is remembered whether a node has HashOnRead */
 #define RANK_FAILED     (UINT64_C(1) << 32)
 #define RANK_PER_KIND   (UINT64_C(1) << 33)
 #define RANK_DOWN       (UINT64_C(1) << 35)
@@ -95,12 +92,10 @@ struct holders holders_copy(struct holders from, struct arena *mem)
 struct node_load {
 	atomic_uint transfers;
 	_Atomic int64_t avoid_until; /* mono */
-	_Atomic uint64_t checks; /* the peer, the period of CHECKS_US, and a bit for the answer */
 };
 
 struct node_loads {
 	struct nodes *nodes;
-	struct store *store;
 	struct clock *clock;
 	struct metrics *metrics;
 	atomic_uint turn; /* equal nodes take turns */
@@ -108,13 +103,11 @@ struct node_loads {
 	_Atomic uint64_t suspected[SUSPECTED_SLOTS]; /* tags of has_just_suspected() */
 };
 
-struct node_loads *node_loads_new(struct nodes *nodes, struct store *store, struct clock *clock,
-				  struct metrics *metrics)
+struct node_loads *node_loads_new(struct nodes *nodes, struct clock *clock, struct metrics *metrics)
 {
 	struct node_loads *loads = xcalloc(1, sizeof(*loads));
 
 	loads->nodes = nodes;
-	loads->store = store;
 	loads->clock = clock;
 	loads->metrics = metrics;
 	return loads;
@@ -128,37 +121,6 @@ void node_loads_free(struct node_loads *loads)
 static struct node_load *load_of(struct node_loads *loads, uint32_t peer_no)
 {
 	return &loads->at[peer_no % LOAD_SLOTS];
-}
-
-/* Whether the last check of the node's setup has found HashOnRead, and no worker has seen the running daemon without it.
- * A failure to read that means no. */
-static bool checks_hashes(struct node_loads *loads, uint32_t peer_no)
-{
-	const uint32_t period = (uint32_t)(clock_mono_us(loads->clock) / CHECKS_US);
-	const uint64_t tag = (uint64_t)peer_no << 32 | (uint32_t)(period << 1);
-	const struct documents docs = { .store = loads->store, .clock = loads->clock };
-	struct node_load *load = load_of(loads, peer_no);
-	const uint64_t known = load->checks;
-	enum node_verdict verdict;
-	struct scrub_state state;
-	struct err ignored;
-	bool checks;
-
-	if (known >> 1 == tag >> 1 || !loads->store)
-		return known & 1;
-	load->checks =
-		tag | (known >> 32 == peer_no && known & 1); /* others need not read it too */
-	checks = node_verdict_read(&docs, peer_no, NODE_CHECK_HASH_ON_READ, &verdict, &ignored) &&
-		 verdict == VERDICT_OK;
-	checks = checks && scrub_state_load(&docs, peer_no, &state, &ignored) &&
-		 state.unhashed_at == 0;
-	load->checks = tag | checks;
-	return checks;
-}
-
-bool failover_checks_hashes(const struct failover *f)
-{
-	return failover_kind(f) == HOLDER_WHOLE && checks_hashes(f->loads, f->peer_no);
 }
 
 static bool is_up(const struct failover *f, uint32_t peer_no)

@@ -41,8 +41,8 @@ bool holders_have(struct holders holders, enum holder_kind kind);
 struct holders holders_copy(struct holders from, struct arena *mem);
 
 /* How many transfers of this process each node serves, and when it last failed.  Thread-safe.  The
- * arguments outlive it, and `nodes` and `store` may be NULL. */
-struct node_loads *node_loads_new(struct nodes *nodes, struct store *store, struct clock *clock,
+ * arguments outlive it, and `nodes` may be NULL. */
+struct node_loads *node_loads_new(struct nodes *nodes, struct clock *clock,
 				  struct metrics *metrics);
 void node_loads_free(struct node_loads *loads); /* NULL is fine */
 
@@ -71,9 +71,6 @@ void failover_rewind(struct failover *f);
 
 /* The kind of the current holder. */
 enum holder_kind failover_kind(const struct failover *f);
-
-/* Whether the current holder is whole, and proven to have HashOnRead. */
-bool failover_checks_hashes(const struct failover *f);
 
 /* Notes that the current holder has failed.  A corrupt or missing block orders a check of its copy. */
 void failover_blame(struct failover *f, const struct err *why);

@@ -122,7 +122,7 @@ static void the_least_busy_working_holder_comes_first(void **state UNUSED)
 	struct clock clock;
 
 	clock_init_system(&clock);
-	loads = node_loads_new(&nodes, NULL, &clock, metrics);
+	loads = node_loads_new(&nodes, &clock, metrics);
 	busy = (struct failover){ loads, VIA_GATEWAY, { &(struct holder){ .peer_no = 1 }, 1 } };
 	failing = (struct failover){ loads, VIA_GATEWAY, { &(struct holder){ .peer_no = 2 }, 1 } };
 	assert_true(failover_next(&busy));
@@ -153,7 +153,7 @@ static void incomplete_copies_come_last_and_are_asked_for_each_block(void **stat
 	struct err err;
 
 	clock_init_system(&clock);
-	f.loads = node_loads_new(&nodes, NULL, &clock, metrics);
+	f.loads = node_loads_new(&nodes, &clock, metrics);
 	for (int block = 0; block < 2; block++) {
 		failover_rewind(&f);
 		while (failover_next(&f)) {

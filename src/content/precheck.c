@@ -48,7 +48,7 @@ static bool read_directory(struct block_source *source, const struct cid *cid,
 			return err_set(err, ERR_TOO_MUCH, "this directory cannot be verified: %s",
 				       step->why ? step->why : "it has too many entries");
 		if (has_link && is_needed(step, scope) &&
-		    !block_source_get(source, &step->cid, false, &block, err))
+		    !block_source_get_listed(source, cid, &step->cid, &block, err))
 			return false;
 		if (step->kind == WALK_WANT && step->path.len == 0)
 			walk_give(walk, block);

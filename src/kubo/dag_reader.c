@@ -90,6 +90,11 @@ void dag_reader_skip(struct dag_reader *r)
 	r->wanted = (struct wanted){ 0 };
 }
 
+bool dag_reader_has_met(const struct dag_reader *r, const struct cid *cid)
+{
+	return open_links_has_met(r->links, cid);
+}
+
 const struct cid *dag_reader_wanted(struct dag_reader *r)
 {
 	const struct open_link *link = open_links_next(r->links);

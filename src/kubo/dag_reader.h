@@ -74,5 +74,8 @@ void dag_reader_retry(struct dag_reader *r);
 /* Leaves out the block that has failed, and all below it. */
 void dag_reader_skip(struct dag_reader *r);
 
+/* Whether a block was given or skipped already. */
+bool dag_reader_has_met(const struct dag_reader *r, const struct cid *cid);
+
 /* The block that is being read, or has failed.  NULL after the last. */
 const struct cid *dag_reader_wanted(struct dag_reader *r);

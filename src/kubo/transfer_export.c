@@ -82,7 +82,9 @@ static bool is_for_reader(const struct transfer *t)
 {
 	if (t->done.http_status == 200 && dag_reader_is_exporting(t->reader))
 		return true;
-	return t->done.outcome == KUBO_OK || t->trailer[0] || t->done.http_status == 500;
+	if (t->done.http_status == 500) /* a proxy's page is not JSON */
+		return slice_starts_with(buf_slice(&t->error_body), "{");
+	return t->done.outcome == KUBO_OK || t->trailer[0];
 }
 
 bool transfer_export_judge(struct transfer *t)

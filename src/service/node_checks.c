@@ -56,18 +56,6 @@ bool node_sharer_read(const struct documents *docs, uint32_t peer, uint32_t *out
 	return true;
 }
 
-bool node_verdict_read(const struct documents *docs, uint32_t peer, enum node_check check,
-		       enum node_verdict *out, struct err *err)
-{
-	CLEANUP(arena_free) struct arena *mem = arena_new();
-	CLEANUP(json_decref) json_t *body = NULL;
-
-	if (!documents_get(docs, name_of(key_of(peer, mem)), &body, err))
-		return false;
-	*out = node_findings_decode(peer, body, mem).results[check].verdict;
-	return true;
-}
-
 /* ---- saving ---- */
 
 struct change {

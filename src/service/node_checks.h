@@ -108,10 +108,6 @@ bool node_findings_list(const struct documents *docs, struct arena *mem, struct 
 bool node_sharer_read(const struct documents *docs, uint32_t peer, uint32_t *out,
 		      struct err *err) MUST_CHECK;
 
-/* The stored verdict of a check that concerns one node alone.  One read by key. */
-bool node_verdict_read(const struct documents *docs, uint32_t peer, enum node_check check,
-		       enum node_verdict *out, struct err *err) MUST_CHECK;
-
 /* The findings of one peer in such a list, or NULL. */
 const struct node_findings *node_findings_of(const struct node_findings *all, size_t n,
 					     uint32_t peer);

@@ -56,8 +56,7 @@ struct api *api_new(const struct api_options *options)
 	api->upload_shared = upload_shared_new(options->clock);
 	api->node_pool = node_pool_new(options->nodes, options->store, options->clock,
 				       options->upload_slots);
-	api->node_loads =
-		node_loads_new(options->nodes, options->store, options->clock, options->metrics);
+	api->node_loads = node_loads_new(options->nodes, options->clock, options->metrics);
 	api->download_slots = slots_new(options->download_slots);
 	api->gateway_slots = slots_new(options->gateway.slots);
 	api->gateway_rate = rate_new();

@@ -144,7 +144,7 @@ static const char *damage_of(struct node *node, const struct scrub_reader *reade
 {
 	if (done->kind == KUBO_PIN_LS)
 		return done->outcome == KUBO_NOT_PINNED ? "the node has lost the pin" : NULL;
-	if (node_trouble(done->outcome) && reader->outages == TROUBLES_MAX - 1 &&
+	if (node_trouble(done->outcome) && reader->outages >= TROUBLES_MAX - 1 &&
 	    done->check.bytes == reader->broke_at)
 		return "Kubo exits whenever it reads one of its blocks";
 	if (done->outcome == KUBO_STALLED || done->outcome == KUBO_TIMED_OUT)

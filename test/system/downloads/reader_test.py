@@ -157,11 +157,11 @@ class TwoCopies(Reading):
 
     def test_hash_on_read_is_not_trusted_before_a_restart(self):
         node, data = self.nodes[0], os.urandom(5 << 20)
+        node.configure("Datastore.HashOnRead", True)
+        self.addCleanup(node.configure, "Datastore.HashOnRead", False)
         self.serve_all([node]).settle()
         cid = node.add(data, pin=False)
         self.pin(cid)
-        node.configure("Datastore.HashOnRead", True)
-        self.addCleanup(node.configure, "Datastore.HashOnRead", False)
         self.p.ask("POST", f"/v1/peers/{node.id}/check")
         self.corrupt(node, node.ipfs("refs", cid).split()[-1])
         self.assertRaises(CUT, self.from_gateway, cid)
@@ -246,6 +246,7 @@ class Breaking(Proxy):
     """Closes the connections that ask for one of `commands`, after `allowed` bytes of their reply."""
 
     commands, allowed = (), 0
+    calls = 0  # of block/get
 
     def relay(self, client, server):
         left = None
@@ -255,6 +256,7 @@ class Breaking(Proxy):
                     return
                 if source is client:
                     left = self.allowed if any(command in data for command in self.commands) else None
+                    self.calls += b"/block/get" in data
                     server.sendall(data)
                 else:
                     client.sendall(data[:left])
@@ -276,6 +278,24 @@ class Proxies(Reading):
         self.addCleanup(other.boot)
         block_file(behind, leaf).unlink()
         self.assertIn(f"block {leaf} is missing", p.cli("pin", "verify", pin, "--wait", code=1).stdout)
+
+    def test_a_proxys_own_error_is_no_damage(self):
+        site = "location ~ /(dag/export|block/get) { return 500; } location / { proxy_pass http://127.0.0.1:5001; }"
+        p = self.serve([types.SimpleNamespace(url=start_nginx(self, self.nodes[0], site))])
+        pin = self.pin(self.file()[1])
+        self.assertIn("not checked", p.cli("pin", "verify", pin, "--wait", code=1).stdout)
+
+    def test_a_listing_of_small_files_takes_few_calls(self):
+        node, proxy, site = self.nodes[0], Breaking(self.nodes[0].port), self.dir / "many"
+        p = self.serve_all([types.SimpleNamespace(url=f"http://127.0.0.1:{proxy.port}")])
+        (site / "50").mkdir(parents=True)
+        for n in range(100):
+            (site / ("50/below" if n == 50 else str(n))).write_text(str(n % 98))
+        root = node.ipfs("add", "-rQ", "--pin=false", str(site)).strip()
+        pin, proxy.calls = self.pin(root), 0
+        self.assertEqual(self.from_proxy("ls", arg=root).body, node.rpc("ls", arg=root).body)
+        self.assertEqual(len(p.ask("GET", f"/v1/pins/{pin}/entries").lines), 100)
+        self.assertLess(proxy.calls, 20)
 
     def test_a_broken_connection_is_no_damage(self):
         proxy = Breaking(self.nodes[0].port)

@@ -172,7 +172,6 @@ class GatewayDamage(Downloads):
         return pin["cid"], data
 
     def test_damage_behind_hash_on_read_is_passed_over_and_repaired(self):
-        """A large file from such a node is not hashed again."""
         for node in self.nodes:
             node.configure("Datastore.HashOnRead", True)
             node.restart()

@@ -127,7 +127,7 @@ class Same(Gateway):
             path = f"/ipfs/{root}/{urllib.parse.quote(name)}"
             self.compare(path)
             self.compare(path, method="HEAD")
-        for span in ("bytes=1-200", "bytes=-100", "bytes=6000-"):
+        for span in ("bytes= 1 - 200", "bytes=-100", "bytes=6000-"):
             self.compare(f"/ipfs/{root}/noise", {"Range": span})
             self.compare(f"/ipfs/{root}/noise?format=raw", {"Range": span.replace("6000", "60")})
 
@@ -141,6 +141,8 @@ class Same(Gateway):
     def test_paths_through_other_codecs(self):
         root = self.pinned(self.local.put_node(self.pin_files("--cid-version=1"), self.local.put_node()))
         self.compare_forms(root, ("", "/0/text", "/1"))
+        field = self.local.ipfs("dag", "put", str(self.file(b'{"a": {"b": 1}}'))).strip()
+        self.compare(f"/ipfs/{self.pinned(field)}/a?format=car")
 
     def test_a_file_by_its_own_cid(self):
         self.compare_forms(self.pinned(self.local.add(b"GIF87a alone", pin=False)), ("", "/"))

@@ -91,12 +91,12 @@ bool proxy_cat(struct call *c, struct err *err)
 
 /* A node's refusal counts against the node, so it gets only options that it accepts. */
 static bool pass_flag(struct call *c, const struct ic_query *q, const char *name, const char *alias,
-		      bool value, struct download_ask *ask, struct err *err)
+		      bool *value, struct download_ask *ask, struct err *err)
 {
-	if (!proxy_flag(q, name, alias, &value, err))
+	if (!proxy_flag(q, name, alias, value, err))
 		return false;
-	ask->part.options =
-		arena_printf(c->mem, "%s&%s=%s", ask->part.options, name, value ? "true" : "false");
+	ask->part.options = arena_printf(c->mem, "%s&%s=%s", ask->part.options, name,
+					 *value ? "true" : "false");
 	return true;
 }
 
@@ -127,12 +127,16 @@ bool proxy_get(struct call *c, struct err *err)
 bool proxy_ls(struct call *c, struct err *err)
 {
 	struct download_ask ask = { .part = { .format = DOWNLOAD_KUBO_LS, .options = "" } };
+	bool types = true, sizes = true, streams = false;
 	struct ic_query q;
 
-	return ic_query_read(c, &q, err) &&
-	       pass_flag(c, &q, "resolve-type", NULL, true, &ask, err) &&
-	       pass_flag(c, &q, "size", NULL, true, &ask, err) &&
-	       pass_flag(c, &q, "stream", "s", false, &ask, err) && serve(c, &q, ask, err);
+	if (!ic_query_read(c, &q, err) ||
+	    !pass_flag(c, &q, "resolve-type", NULL, &types, &ask, err) ||
+	    !pass_flag(c, &q, "size", NULL, &sizes, &ask, err) ||
+	    !pass_flag(c, &q, "stream", "s", &streams, &ask, err))
+		return false;
+	ask.part.only_names = !types && !sizes;
+	return serve(c, &q, ask, err);
 }
 
 static bool serve_plainly(struct call *c, struct download_ask ask, struct err *err)

@@ -66,6 +66,18 @@ static bool read_date(struct slice text, int64_t mtime, struct arena *mem, int64
 	return true;
 }
 
+/* Kubo allows spaces around the numbers. */
+static struct slice single_range(struct slice entry, struct arena *mem)
+{
+	char *text = arena_printf(mem, "bytes=%.*s", SLICE_FMT(entry));
+	size_t n = 0;
+
+	for (const char *c = text; *c; c++)
+		if (*c != ' ' && *c != '\t')
+			text[n++] = *c;
+	return SLICE_OF(text, n);
+}
+
 static struct byte_range first_range(struct slice header, uint64_t size, struct arena *mem)
 {
 	const struct byte_range whole = { .status = 200, .length = size };
@@ -76,8 +88,7 @@ static struct byte_range first_range(struct slice header, uint64_t size, struct 
 	if (!slice_eq_str(slice_cut(&header, '='), "bytes"))
 		return (struct byte_range){ .status = 400 };
 	while (http_list_next(&header, &entry)) {
-		const struct byte_range range = byte_range_parse(
-			slice_str(arena_printf(mem, "bytes=%.*s", SLICE_FMT(entry))), size);
+		const struct byte_range range = byte_range_parse(single_range(entry, mem), size);
 
 		if (range.status == 200)
 			return (struct byte_range){ .status = 400 };

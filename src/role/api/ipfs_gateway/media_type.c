@@ -10,7 +10,7 @@
 
 static bool has_at(struct slice bytes, size_t offset, const char *text)
 {
-	return bytes.len >= offset &&
+	return bytes.len > offset &&
 	       slice_starts_with(SLICE_OF(bytes.ptr + offset, bytes.len - offset), text);
 }
 

@@ -420,7 +420,7 @@ static enum rendering render(struct serving *s, struct err *err)
 /* Kubo may take a DAG-PB block for a file that is too inconsistent to be one here. */
 static enum precheck_scope scope_of(const struct serving *s, const struct dag_node *node)
 {
-	if (s->form.format == FORMAT_OTHER)
+	if (s->form.format == FORMAT_OTHER || (s->request.head && node->type == DAG_DIRECTORY))
 		return PRECHECK_BLOCK;
 	if (node->type == DAG_BLOCK)
 		return cid_codec(&node->cid) == CODEC_DAG_PB ? PRECHECK_SMALL_DAG : PRECHECK_BLOCK;
