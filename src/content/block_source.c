@@ -321,6 +321,11 @@ bool block_source_measure(struct block_source *s, const struct cid *cid, uint64_
 static bool find_leaf(struct block_source *s, const struct cid *file, const struct file_part *part,
 		      struct slice *out, bool *found, struct err *err)
 {
+	/* A gateway fetches a block that it lacks, so it is asked only for a whole copy of a pin. */
+	if (!s->leaves.call)
+		s->leaves.uses_gateway = s->failover.via == VIA_GATEWAY &&
+					 s->failover.cid.len > 0 &&
+					 failover_kind(&s->failover) == HOLDER_WHOLE;
 	while (!leaf_stream_get(&s->leaves, s->failover.link, file, part, out, found, err)) {
 		if (kubo_shows_damage(err))
 			failover_suspect(&s->failover);

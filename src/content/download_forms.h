@@ -8,7 +8,7 @@
 
 #define PIECE_BYTES ((size_t)64 << 10)  /* a piece ends when it has at least this many */
 #define PIECE_STEPS 1024                /* or after this many steps */
-#define LARGE_BYTES ((uint64_t)4 << 20) /* of a file that is read by Kubo's `cat` */
+#define LARGE_BYTES ((uint64_t)4 << 20) /* of a file that is read by leaf_stream.h */
 
 struct download {
 	struct arena *mem;

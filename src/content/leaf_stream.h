@@ -1,7 +1,8 @@
 /*
- * leaf_stream.h -- the verified leaves of one large file, made again from the bytes of Kubo's `cat`.
+ * leaf_stream.h -- the verified leaves of one large file, made again from its plain bytes.
  *
- * That costs the node less than half the CPU of an export, and needs no second call for a repeated leaf.
+ * That costs the node less than half the CPU of an export, and needs no second call for a repeated leaf.  The node's gateway
+ * needs less than half of that again, because `cat` sends 4 KiB at a time.
  */
 #pragma once
 
@@ -13,10 +14,14 @@ struct file_part {
 	uint64_t offset, size; /* in the file */
 };
 
-struct leaf_stream { /* zeroed: closed */
+struct leaf_stream {       /* zeroed: closed */
+	bool uses_gateway; /* set while it is closed; `cat` takes over if the gateway fails */
+
+	/* Private. */
 	struct node_call *call;
 	struct buf bytes, block;
 	uint64_t at; /* of `bytes` in the file */
+	uint64_t opened_at;
 	bool done;
 };
 
