@@ -24,11 +24,10 @@ static const char *const fixed[PROBE_COMMANDS] = {
 };
 
 static const char *const needed[] = {
-	"add",          "block/get",   "block/put",  "block/stat",  "cat",
-	"dag/export",   "dag/get",     "dag/import", "dag/put",     "dag/stat",
-	"files/stat",   "get",         "id",         "ls",          "name/inspect",
-	"name/resolve", "pin/add",     "pin/ls",     "pin/rm",      "repo/gc",
-	"repo/stat",    "repo/verify", "resolve",    "routing/get", "swarm/connect",
+	"add",     "block/get",    "block/put",    "block/stat", "cat",         "dag/export",
+	"dag/get", "dag/import",   "dag/put",      "dag/stat",   "files/stat",  "id",
+	"ls",      "name/inspect", "name/resolve", "pin/add",    "pin/ls",      "pin/rm",
+	"repo/gc", "repo/stat",    "repo/verify",  "resolve",    "routing/get", "swarm/connect",
 };
 static_assert(sizeof(needed) / sizeof(needed[0]) == KUBO_NEEDED_COMMANDS, "one probe for each");
 

@@ -29,7 +29,7 @@ enum kubo_probe {
 	PROBE_COMMANDS,     /* the first of one for each command that Pinfold needs */
 };
 
-#define KUBO_NEEDED_COMMANDS 25
+#define KUBO_NEEDED_COMMANDS 24
 #define KUBO_PROBES          (PROBE_COMMANDS + KUBO_NEEDED_COMMANDS)
 #define PROBE_BODY_BYTES     ((size_t)2 << 20) /* twice the default limit of nginx */
 

@@ -34,7 +34,6 @@ static const struct row {
 	[TEST_DAG_GET] = { .name = "dag/get", .query = READ },
 	[TEST_DAG_STAT] = { .name = "dag/stat", .query = "progress=false&" READ },
 	[TEST_FILES_STAT] = { .name = "files/stat", .query = READ },
-	[TEST_GET] = { .name = "get", .query = READ },
 	[TEST_LS] = { .name = "ls", .query = READ },
 	[TEST_RESOLVE] = { .name = "resolve", .query = READ },
 	[TEST_NAME_INSPECT] = { .name = "name/inspect",

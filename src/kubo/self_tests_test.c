@@ -18,7 +18,7 @@ static void each_required_command_with_an_input_has_a_test(void **state UNUSED)
 
 		assert_int_equal(self_test_of(name) < SELF_TESTS, has_input);
 	}
-	assert_int_equal(self_test_of("get?arg=ls"), TEST_GET);
+	assert_int_equal(self_test_of("cat?arg=ls"), TEST_CAT);
 	assert_int_equal(self_test_of("GET /ipfs/bafkqaaa"), SELF_TESTS);
 }
 

@@ -111,7 +111,6 @@ bool node_command_serves(const char *command)
 		"block/get?offline=true&", "block/stat?offline=true&",
 		"cat?offline=true&",       "dag/export?offline=true&",
 		"dag/get?offline=true&",   "files/stat?offline=true&arg=/ipfs/",
-		"dag/stat?offline=true&",  "get?offline=true&",
 		"ls?offline=true&",
 	};
 

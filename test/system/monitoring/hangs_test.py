@@ -82,7 +82,7 @@ class EachCommand(OnClock):
     def use(self, command, site):
         """Does what makes Pinfold call the command on the first node, which alone has `site`."""
         root, content = f"/ipfs/{site['cid']}", f"/v1/pins/{site['id']}/content?path=f"
-        if command in ("block/get", "dag/get", "dag/stat", "ls", "dag/export"):
+        if command in ("block/get", "dag/get", "ls", "dag/export"):
             self.rpc(f"{command}?arg={root}")
         elif command == "block/stat":  # it follows a path through a block that is not UnixFS
             pin = self.p.pin(self.first.put_node(site["cid"]), allocations=[self.first.id])
@@ -91,8 +91,8 @@ class EachCommand(OnClock):
         elif command in ("cat", "files/stat"):
             self.rpc(f"{command}?arg={root}/f")
             self.p.ask("GET", content)
-        elif command == "get":
-            self.rpc(f"get?compress=true&arg={root}")
+        elif command == "dag/stat":  # it measures a pin that the node has already
+            self.p.pin(self.first.add(os.urandom(300_000)), allocations=[self.first.id])
         elif command == "resolve":
             self.rpc(f"pin/add?arg={root}/f")
         elif command in ("block/put", "dag/put"):

@@ -90,7 +90,7 @@ class EachCommand(Installation):
     def read(self):
         root = self.site["cid"]
         commands = [f"{name}?arg=/ipfs/{root}" for name in ("block/get", "dag/export", "dag/get", "dag/stat", "ls")]
-        commands += [f"get?compress=true&arg=/ipfs/{root}"]
+        commands += [f"get?compress=true&archive=true&arg=/ipfs/{root}"]
         commands += [f"{name}?arg=/ipfs/{root}/f" for name in ("block/stat", "cat", "files/stat", "pin/add")]
         replies = [self.rpc(command) for command in commands]
         replies += [self.p.ask("GET", f"/v1/pins/{self.site['id']}/content?path=f")]
@@ -117,6 +117,8 @@ class EachCommand(Installation):
             pin = self.pin(root, replicas=3)
             corrupt(self.first, leaf)
             self.p.cli("pin", "verify", pin)
+        elif command == "dag/stat":  # it measures a pin that the node has already
+            self.p.pin(self.first.add(os.urandom(300_000)), allocations=[self.first.id])
         elif command == "pin/rm":
             self.p.unpin(self.site["id"])
         elif command == "block/stat":  # it follows a path through a block that is not UnixFS
