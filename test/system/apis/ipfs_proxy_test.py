@@ -269,8 +269,8 @@ class Commands(Base):
         (self.dir / "later").mkdir()
         (self.dir / "later/file").write_bytes(later := os.urandom(9))
         root = self.add("-r", "--cid-version=1", "later")
-        self.assertIn("deny list", self.ipfs("get", "--compress", root, code=1))
         self.p.cli("deny", "add", cid_of(later))
+        self.assertIn("deny list", self.ipfs("get", "--archive", "--compress", root, code=1))
         self.assertIn("deny list", self.ipfs("get", root, code=1))
 
     def test_nodes_are_not_for_tenants(self):

@@ -54,7 +54,7 @@ class Terminal(servers.Story):
         self.assertRegex(self.shown("pin", "ls", "--all-owners"), r"(?s)OWNER\n.* 1 of 2 .*acme")
         self.assertIn("my $(touch x) file", self.shown("pin", "ls", "--owner", "acme"))
         self.assertIn("MAX BYTES", self.shown("owner", "ls"))
-        nodes = self.shown("node", "ls")
+        nodes = self.shown("node", "ls").split("\n\n")[0]  # the findings of the first check follow the table
         self.assertRegex(nodes, "NODE +STATE +MODE +COPIES")
         self.assertLessEqual(max(map(len, nodes.splitlines())), 80)
         self.assertIn("1 of 2, at least 1", self.shown("pin", "get", self.cid, "--owner", "acme"))

@@ -174,6 +174,7 @@ class GatewayDamage(Downloads):
     def test_damage_behind_hash_on_read_is_passed_over_and_repaired(self):
         for node in self.nodes:
             node.configure("Datastore.HashOnRead", True)
+            node.configure("Gateway.NoFetch", True)  # or its gateway hides the damage by a fetch
             node.restart()
         self.p.await_nodes(2)
         self.p.cli("peer", "check", code=1)

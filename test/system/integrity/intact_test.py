@@ -85,13 +85,13 @@ class Removals(OnKubo):
         self.assert_whole(target, root, data)
 
     def test_a_drain_says_why_a_copy_cannot_be_checked(self):
-        """Real Kubo exports all that it pins, so the nodes are fakes."""
+        """Real Kubo decodes all that it pins, so the nodes are fakes."""
         kubos = {peer: self.fake("--id", peer) for peer in map(servers.peer_id, "ab")}
-        p, root = self.serve(list(kubos.values())), servers.cid_of("odd")
+        p, root = self.serve(list(kubos.values())), servers.cid_of("odd", 0x78)
         pin = self.pin(root)
         source = self.get(pin)["copies"][0]["peer"]
         for kubo in kubos.values():
-            kubo.fault("late-error", on="dag/export", times=1, text="no-decoder")
+            kubo.fault("fail", on="dag/get", times=1, text="no-decoder")
         p.cli("peer", "drain", source)
         until(lambda: "skipped" in str(self.get(pin)["copies"]), "the read has failed")
         told = p.cli("peer", "drain", source, "--wait", "--timeout", "2s", code=1).stderr

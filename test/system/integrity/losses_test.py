@@ -28,8 +28,8 @@ class Losses(servers.Story):
     def get(self, pin):
         return self.p.ask("GET", f"/v1/pins/{pin}").json
 
-    def pin(self, name, **fields):
-        pin = self.p.pin(cid_of(name), **fields)
+    def pin(self, name, codec=0x55, **fields):
+        pin = self.p.pin(cid_of(name, codec), **fields)
         until(lambda: self.p.status(pin) == "pinned", "it is pinned")
         return pin
 
@@ -168,15 +168,15 @@ class Losses(servers.Story):
 
     def test_an_unknown_codec_is_not_damage(self):
         p = self.serve(1)
-        pin = self.pin("odd")
-        self.kubos[peer_id("0")].fault("late-error", on="dag/export", times=1, text="no-decoder")
+        pin = self.pin("odd", codec=0x78)
+        self.kubos[peer_id("0")].fault("fail", on="dag/get", times=1, text="no-decoder")
         self.assertIn("not checked: no-decoder", p.cli("pin", "verify", pin, "--wait", code=1).stdout)
         self.assertEqual(p.status(pin), "pinned")
 
     def test_the_wait_for_a_check_ends_when_its_node_goes_down(self):
         p = self.serve(1)
         pin, kubo = self.pin("slow"), self.kubos[peer_id("0")]
-        kubo.fault("silent", on="dag/export")
+        kubo.fault("silent", on="block/get")
         waiting = subprocess.Popen(
             [servers.PROGRAM, "pin", "verify", pin, "--wait"], env=p.env(), stdout=subprocess.PIPE, text=True
         )

@@ -117,7 +117,7 @@ class Content(Installation):
     def pins_unchecked(self):
         p = self.serve()
         pin = self.pin("odd")
-        self.nodes[0].fault("late-error", on="dag/export", times=1, text="no-decoder")
+        self.nodes[0].fault("status", on="block/get", times=1, n=500)
         p.cli("pin", "verify", pin, "--wait", code=1)
         yield pin
         self.as_printed()

@@ -74,7 +74,7 @@ class Availability(Story):
         directory = put("CAE", put("anVuaw"))  # its entry is not UnixFS
         pins = [p.pin(cid) for cid in (directory, empty)]
         until(lambda: {p.status(pin) for pin in pins} == {"pinned"}, "they are pinned")
-        self.assertEqual(p.ask("GET", f"/v1/pins/{pins[0]}/entries").status, 400)
+        self.assertEqual([entry["type"] for entry in p.ask("GET", f"/v1/pins/{pins[0]}/entries").lines], ["block"])
         self.assertEqual(p.ask("POST", "/v1/add", raw=FILE, headers=FORM, chunker="is closed").status, 400)
         for command in f"dag/stat?arg={empty}", f"ls?arg={directory}":
             self.assertNotEqual(proxy(command), 503)

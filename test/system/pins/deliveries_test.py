@@ -172,7 +172,7 @@ class Damage(WithNode):
         block_file(self.node, page).unlink()
         self.node.restart()
         until(lambda: p.ask("POST", f"/v1/pins/{pin['id']}/verify") and p.status(pin["id"]) != "pinned", "it is lost")
-        until(lambda: any(c["Active"] and c["Command"] == "dag/export" for c in self.node.rpc("diag/cmds").json),
+        until(lambda: any(c["Active"] and c["Command"] == "block/get" for c in self.node.rpc("diag/cmds").json),
               "its repair waits for the block")
         p.cli("publish", site, "--name", "docs", code=None)
         self.await_pinned(pin["id"], 30)

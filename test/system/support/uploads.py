@@ -35,8 +35,8 @@ def forget_calls(*nodes):
 
 def calls(node):
     """The commands since forget_calls(), without claims and the probes of `peer check` and of the import settings."""
-    probe, claim = "['bafyqakub3avfqjiaafkreiaaaa", "['bafkqaqdqnfxgm33mmqqgg3dbnfws"
-    made = [c for c in node.rpc("diag/cmds").json if not str(c["Args"]).startswith((probe, claim))]
+    claim = "['bafkqaqdqnfxgm33mmqqgg3dbnfws"
+    made = [c for c in node.rpc("diag/cmds").json if not str(c["Args"]).startswith(claim)]
     return collections.Counter(c["Command"] for c in made if "quieter" not in c["Options"])
 
 

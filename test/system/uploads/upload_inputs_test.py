@@ -197,7 +197,8 @@ class Reply(Base):
         calls = [
             call["Command"] for call in self.node.rpc("diag/cmds").json if pin["cid"] in "".join(call["Args"] or [])
         ]
-        self.assertEqual([name for name in calls if name != "pin/ls"], ["dag/export", "pin/add"])
+        own, workers = ["dag/export", "pin/add"], ["dag/export"]  # the worker's read may follow
+        self.assertIn([name for name in calls if name != "pin/ls"], (own, own + workers))
 
 
 class Inputs(Contents, Base):
