@@ -1,14 +1,17 @@
 #include "lib/fake_blocks.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <fcntl.h>
 #include <openssl/sha.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "base/buf.h"
 #include "base/map.h"
-#include "model/cid.h"
 
 struct place {
 	off_t at;
@@ -18,6 +21,34 @@ struct place {
 static struct map places; /* by digest */
 static struct buf bytes;
 static off_t indexed;
+
+static int own_file = -1;
+
+void fake_blocks_open(void)
+{
+	char path[64];
+
+	if (own_file >= 0)
+		return;
+	own_file = memfd_create("blocks", MFD_CLOEXEC);
+	assert(own_file >= 0);
+	(void)fcntl(own_file, F_SETFL, O_APPEND);
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", getpid(), own_file);
+	setenv("FAKE_KUBO_BLOCKS", path, 1);
+}
+
+struct cid fake_block_add(struct slice block)
+{
+	uint32_t len = htobe32((uint32_t)block.len);
+	const struct iovec parts[] = { { .iov_base = &len, .iov_len = sizeof(len) },
+				       { .iov_base = (void *)block.ptr, .iov_len = block.len } };
+	const ssize_t written = writev(own_file, parts, 2);
+	struct cid cid = { .len = 36, .bytes = { 1, CODEC_RAW, 0x12, SHA256_DIGEST_LENGTH } };
+
+	assert(written > 0);
+	SHA256(block.ptr, block.len, cid.bytes + 4);
+	return cid;
+}
 
 static bool read_at(int fd, struct place place)
 {

@@ -14,7 +14,7 @@ fake_kubo_server = executable('fake_kubo_server', 'fake_kubo_server.c', 'fake_ku
   include_directories: test_inc, dependencies: fake_kubo)
 
 kubo_server = declare_dependency(
-  link_with: static_library('kubo_server', 'kubo_server.c',
+  link_with: static_library('kubo_server', 'kubo_server.c', 'fake_blocks.c',
     include_directories: test_inc, dependencies: [kubo, cmocka]),
   include_directories: test_inc, dependencies: kubo)
 

@@ -9,6 +9,7 @@
 #include "base/alloc.h"
 #include "bus/local/bus_local.h"
 #include "kubo/kubo_curl.h"
+#include "lib/fake_blocks.h"
 #include "remote/agent/remote_cluster.h"
 
 #define QUEUE_MAX 100000
@@ -448,16 +449,14 @@ struct ulid rig_pin(struct rig_server *s, unsigned n, int copies)
 	const struct pins_call call = { .owner = SLICE_LIT(RIG_OWNER),
 					.route = SLICE_LIT("create") };
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	uint8_t cid[36] = { 0x01, 0x55, 0x12, 0x20 };
-	struct pin_ask ask = { .cid = SLICE_OF(cid, sizeof(cid)),
-			       .given = ASK_REPLICAS,
-			       .rf_min = copies,
-			       .rf_max = copies };
+	const struct cid cid = fake_block_add(SLICE_OF(&n, sizeof(n)));
+	struct pin_ask ask = {
+		.cid = cid_slice(&cid), .given = ASK_REPLICAS, .rf_min = copies, .rf_max = copies
+	};
 	struct pins_result result;
 	struct err err;
 	uint64_t mark;
 
-	memcpy(cid + 4, &n, sizeof(n));
 	check_done(pins_create(s->pins, &call, &ask, 1, mem, &result, &mark, &err), &result, &err);
 	return result.request_id;
 }
@@ -520,6 +519,7 @@ struct rig *rig_new(const struct rig_options *options)
 	struct err err;
 
 	rig_check(fake_kubo || err_set(&err, ERR_INVALID, "FAKE_KUBO_SERVER is not set"), &err);
+	fake_blocks_open();
 	r->options = *options;
 	r->options.queue_max = options->queue_max ? options->queue_max : QUEUE_MAX;
 	clock_init_system(&r->clock);

@@ -98,8 +98,8 @@ class AnyBlock(Reading):
             yield command, lambda command=command: self.from_proxy(command, arg=f"/ipfs/{root}{path}"), bytes
         yield "dag/stat", lambda: self.from_proxy("dag/stat", arg=root + path, progress="false"), bytes
         yield "get", lambda: self.from_proxy("get", arg=root + path), members
-        packed = {"archive": "true", "compress": "true"}
-        yield "get -aC", lambda: self.from_proxy("get", arg=root + path, **packed), lambda z: members(gzip.decompress(z))
+        packed = {"arg": root + path, "archive": "true", "compress": "true"}
+        yield "get -aC", lambda: self.from_proxy("get", **packed), lambda z: members(gzip.decompress(z))
 
     def replies(self, pin, root, paths):
         """Those that have succeeded."""

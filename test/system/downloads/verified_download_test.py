@@ -181,10 +181,10 @@ class GatewayDamage(Downloads):
         for node, size in zip(self.nodes, (1000, 6 << 20), strict=True):
             cid, data = self.add_to_both(size)
             leaf = [cid, *self.local.ipfs("refs", cid).split()][-1]
-            whole = block_file(node, leaf).read_bytes()
+            whole = (file := block_file(node, leaf)).read_bytes()
             corrupt(node, leaf)
 
-            def is_repaired(cid=cid, data=data, file=block_file(node, leaf), whole=whole):
+            def is_repaired(cid=cid, data=data, file=file, whole=whole):
                 self.assertTrue(servers.ask(self.gateway, "GET", f"/ipfs/{cid}?{time.time()}").body == data)
                 with contextlib.suppress(FileNotFoundError):
                     return file.read_bytes() == whole

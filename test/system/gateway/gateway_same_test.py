@@ -106,7 +106,8 @@ class Same(Gateway):
 
     def compare(self, path, headers=None, method="GET"):
         with self.subTest(method=method, path=path, **(headers or {})):
-            ours, theirs = (servers.ask(p, method, path, None, headers) for p in (self.gateway, self.local.gateway_port))
+            ports = self.gateway, self.local.gateway_port
+            ours, theirs = (servers.ask(port, method, path, None, headers) for port in ports)
             for mine, kubos in zip(comparable(ours), comparable(theirs), strict=True):
                 self.assertEqual(mine, kubos)
             if theirs.status in (200, 206) and "Accept-Ranges" in theirs.headers and "car" not in path + str(headers):
