@@ -119,8 +119,13 @@ class CqlRequests(servers.Story):
         self.assertEqual(self.uncached(lambda: self.cluster.create(3), 3), {})
 
     def test_delete(self):
+        """The pins are on one node, because the first unpin in a while costs each node one more read."""
         ids = []
-        self.cluster.measure_whole(lambda: ids.extend(self.cluster.create() for _ in range(3)), 3)
+
+        def create():
+            ids.append(self.cluster.server.pin(**self.cluster.new_pin(1), allocations=[servers.peer_id("0")]))
+
+        self.cluster.measure_whole(lambda: [create() for _ in range(3)], 3)
 
         def delete():
             self.cluster.server.unpin(ids.pop())
