@@ -27,7 +27,6 @@ SCENARIOS = {
     "rebuilt": "lost-row",
     "confirm": "silent-loss",
     "excess": "excess",
-    "fallback": "excess",
     "weights": "even-fill",
 }
 
@@ -35,6 +34,7 @@ SCENARIOS = {
 # what goes wrong is mended soon by another rule.
 TESTS = {
     "halves": ["src/model/model_copy_test"],
+    "fallback": ["src/store/store_fallback_test"],
     "look": ["test/contract/store/store_loose_test"],
     "answer": ["test/contract/role/worker_contract"],
     "hint": ["src/reconcile/reconcile_reconcile_test"],
