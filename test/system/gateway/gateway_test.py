@@ -13,6 +13,7 @@ import signal
 import socket
 import subprocess
 import threading
+import time
 from unittest import mock
 
 import servers
@@ -313,6 +314,25 @@ class Faults(Gateway):
             self.assertEqual(action(), result)
         until(lambda: self.metric('content_transfers_active{via="gateway"}') == 0, "the request has ended")
         self.assertEqual(self.metric('content_node_failures_total{via="gateway"}'), before)
+
+    def test_a_slow_client_is_no_failure_of_the_node(self):
+        def set_timeout(value):
+            self.local.configure("Gateway.RetrievalTimeout", value)
+            self.local.kill()
+            self.revive(self.local)
+
+        def read_slowly():
+            reply = self.open(self.gateway, path)
+            time.sleep(8)  # Kubo gives up meanwhile
+            bodies.append(reply.read())
+            return reply.status
+
+        data, bodies = os.urandom(BIG), []
+        path = f"/ipfs/{self.add(self.file(data), '--zone', 'local')['cid']}"
+        self.addCleanup(set_timeout, "30s")
+        set_timeout("2s")
+        self.assert_no_node_is_blamed(read_slowly, 200)
+        self.assertTrue(bodies == [data])
 
     def test_a_malformed_file_is_no_failure_of_the_node(self):
         for size in (1000, 500_000):
