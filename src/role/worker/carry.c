@@ -261,6 +261,11 @@ static bool run(struct node *node, struct task *t, struct task_event event, stru
 		}
 		if (!ask(node, t, &event, &requests, err))
 			return false;
+		if (event.kind == EVENT_REFRESHED && event.msg &&
+		    event.msg->copy.gen > t->copy.gen) {
+			(void)node_assign(node, event.msg, 0);
+			return true;
+		}
 	}
 }
 

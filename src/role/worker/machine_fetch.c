@@ -45,7 +45,8 @@ bool machine_is_root_check_due(const struct task *t)
 {
 	if (!t->pin.is_there || t->attempt.root_checked || task_is_damaged(t))
 		return false;
-	return t->order.root_first || t->pin.holds_root;
+	/* A refused removal has reported the root.  To say nothing of it now would bring that order back. */
+	return t->order.root_first || t->pin.holds_root || t->copy.held == HOLDS_ROOT;
 }
 
 /* Another probe follows, because a fetch must directly follow one. */
@@ -100,6 +101,9 @@ void machine_admit(struct task *t, struct move *m)
 /* Whether another request could change the outcome: it may bring origins, or allow a fetch at all. */
 static bool retry_depends_on_requests(const struct task *t)
 {
+	/* A second worker of the node may have removed the root by a newer order. */
+	if (t->copy.attempts > 0 && pins_root_first(t))
+		return true;
 	if (!copy_backs_off(&t->copy))
 		return false;
 	return t->copy.failure == FAILURE_STALLED || owner_is_lost_found(t->order.owner);

@@ -680,8 +680,8 @@ void sync_rewind(struct node *node); /* the next page is the first one */
 bool sync_step(struct node *node, int64_t *due_us, struct err *err) MUST_CHECK;
 
 /* Re-reads the owner and the origins of a fetch that is about to be retried.  Requests come and go
- * without a new generation, and their creation times do not order those changes (rule R1).  False if the
- * store cannot be read, or the order is about to change. */
+ * without a new generation, and their creation times do not order those changes (rule R1).  `out` may be a newer
+ * order.  False if the store cannot be read, or the order is about to change. */
 bool sync_read_requests(struct node *node, const struct task *task, struct bus_msg *out);
 
 /* Whether another node holds the content of a task.  False also if the store cannot be read. */

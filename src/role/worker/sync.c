@@ -196,6 +196,8 @@ bool sync_read_requests(struct node *node, const struct task *task, struct bus_m
 		log_err(LOG_WARN, &err, "cannot re-read the requests of a fetch before its retry");
 		return false;
 	}
+	if (found && out->copy.gen > task->copy.gen)
+		return true;
 	/* Without an owner no request is left, and the order to remove the copy follows. */
 	return found && out->copy.gen == task->copy.gen && out->owner.len > 0;
 }
