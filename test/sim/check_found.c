@@ -127,7 +127,7 @@ void sim_check_entries(struct sim *sim, const struct truth *t, unsigned c)
 {
 	if (sim->pinned_late[c] && sim->wall_high)
 		return;
-	for (size_t i = 0; i < t->n && !sim->shape.restores; i++)
+	for (size_t i = 0; i < t->n && !sim_has_other_history(sim); i++)
 		if (request_is_entry(t->requests[i].request))
 			sim_violated(sim, "cid %u is in lost+found although nothing went back", c);
 }

@@ -2,7 +2,7 @@
 sim_world = declare_dependency(
   link_with: static_library('sim_world',
     'check.c', 'check_deleted.c', 'check_found.c', 'check_lists.c', 'check_settings.c', 'check_usage.c', 'check_whole.c', 'fiber.c', 'limits.c', 'operator.c', 'process.c',
-    'restore.c', 'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'sim_merge.c', 'sim_relay.c', 'users.c', 'world.c',
+    'restore.c', 'sim.c', 'sim_bus.c', 'sim_cluster.c', 'sim_kubo.c', 'sim_merge.c', 'sim_relay.c', 'twin.c', 'users.c', 'world.c',
     include_directories: test_inc, dependencies: [role, service, store, store_mem, fake_kubo, bus, wire, role_billing, role_relay]),
   link_args: '-Wl,--wrap=gateway_fetch,--wrap=gateways_configured,--wrap=archive_read,--wrap=offsite_record_serves'
     + ',--wrap=node_import_put,--wrap=block_read,--wrap=root_has_block',

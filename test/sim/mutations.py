@@ -45,7 +45,7 @@ TESTS = {
     "repair-quota": ["test/contract/role/worker_limits_contract"],
     **{name: ["test/contract/role/worker_deliveries_contract"] for name in ("grant-overrun", "grant-start", "pin-lock")},
     **{f"claim-{name}": ["test/contract/role/worker_claim_contract"] for name in (
-        "stored", "order", "advance", "stop", "unpin", "gc", "watch", "behind", "resume", "return", "full", "race", "name")},
+        "stored", "order", "advance", "stop", "unpin", "gc", "watch", "behind", "return", "full", "race", "name")},
     **{f"claim-{name}": ["src/service/claim_rules_test"] for name in ("restoring", "first")},
     "claim-directory": ["src/service/recovery_test"],
     "floor": ["test/contract/store/store_loose_test"],

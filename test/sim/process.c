@@ -58,7 +58,7 @@ static struct shard_source shards_of(struct process *p)
 	return p->members ? roster_shard_source(p->members) : (struct shard_source){ 0 };
 }
 
-static struct replan_options replan_options(struct process *p)
+struct replan_options sim_replan_options(struct process *p)
 {
 	return (struct replan_options){
 		.store = p->store,
@@ -104,7 +104,7 @@ static int64_t after_failure(struct role_fiber *rf, const struct err *err)
 static void run_planner(struct role_fiber *rf)
 {
 	struct planner_options options = {
-		.replan = replan_options(rf->process),
+		.replan = sim_replan_options(rf->process),
 		.poll_us = 5 * US_PER_S,
 		.batch_max = 4,
 		.shards = shards_of(rf->process),
@@ -150,14 +150,15 @@ static void add_lanes(struct process *p)
 {
 	p->views = node_views_new();
 	p->planner_role = replan_role_new();
-	p->reconciler = reconciler_new(&(struct reconciler_options){ .replan = replan_options(p),
-								     .peers_us = 5 * US_PER_S,
-								     .sweep_us = SIM_SWEEP_US,
-								     .pace_us = US_PER_S,
-								     .lanes = sim_lanes(p->sim),
-								     .wake_lanes = wake_reports,
-								     .wake_lanes_ctx = p,
-								     .batch_max = 4 });
+	p->reconciler =
+		reconciler_new(&(struct reconciler_options){ .replan = sim_replan_options(p),
+							     .peers_us = 5 * US_PER_S,
+							     .sweep_us = SIM_SWEEP_US,
+							     .pace_us = US_PER_S,
+							     .lanes = sim_lanes(p->sim),
+							     .wake_lanes = wake_reports,
+							     .wake_lanes_ctx = p,
+							     .batch_max = 4 });
 	for (unsigned lane = 0; lane < sim_lanes(p->sim); lane++) {
 		add_role(p, "planner", run_planner)->lane = lane;
 		add_role(p, "reports", run_reports)->lane = lane;
@@ -185,7 +186,7 @@ static void add_relay(struct process *p)
 static void run_ttl(struct role_fiber *rf)
 {
 	CLEANUP(ttl_free)
-	struct ttl *t = ttl_new(&(struct ttl_options){ .replan = replan_options(rf->process),
+	struct ttl *t = ttl_new(&(struct ttl_options){ .replan = sim_replan_options(rf->process),
 						       .scan_us = SIM_EXPIRING_US,
 						       .batch_max = 8,
 						       .shards = shards_of(rf->process) });
@@ -273,20 +274,13 @@ static struct worker_policy worker_policy(const struct sim *sim)
 	};
 }
 
-/* Options only live while the worker does: on its fiber's stack. */
-struct worker_site {
-	struct worker_policy policy;
-	struct worker_node_options nodes[2 * SIM_NODES];
-	char urls[2 * SIM_NODES][16];
-};
-
-static struct worker *make_worker(struct process *p, struct worker_site *site)
+struct worker *sim_worker_new(struct process *p, struct cluster *cluster, struct worker_site *site)
 {
 	struct worker *w = NULL;
 	struct err err = { 0 };
 	const struct worker_options options = {
 		.kubo = sim_kubo_attach(p),
-		.cluster = p->remote,
+		.cluster = cluster,
 		.bus = p->bus,
 		.clock = &p->clock,
 		.rand = &p->rand.base,
@@ -322,7 +316,7 @@ static void run_worker(struct role_fiber *rf)
 {
 	struct process *p = rf->process;
 	struct worker_site site = { 0 };
-	CLEANUP(worker_free) struct worker *w = make_worker(p, &site);
+	CLEANUP(worker_free) struct worker *w = sim_worker_new(p, p->remote, &site);
 
 	p->worker = w;
 	STEP_LOOP(rf, collect_now_and_then(p->sim, w) && worker_step(w, p->sim->now, &due, &err));
@@ -333,9 +327,11 @@ static void run_worker(struct role_fiber *rf)
 
 bool sim_open_server(struct process *p, struct err *err)
 {
-	struct store_backend *backend = store_mem_attach(p->sim->mem, &p->clock, 0, p);
+	struct store_backend *backend =
+		store_mem_attach(p->is_twin ? p->sim->twin.store : p->sim->mem, &p->clock, 0, p);
 
-	if (!p->sim->shape.serial && p->sim->seed / 12 % 2 == 0) /* with each number of lanes */
+	/* With each number of lanes. */
+	if (!p->sim->shape.serial && !p->is_twin && p->sim->seed / 12 % 2 == 0)
 		sim_merge_writes(p, backend);
 	if (!store_open(backend,
 			&(struct store_options){ .instance = p->instance,
@@ -403,17 +399,22 @@ static void run_start(struct role_fiber *rf)
 	}
 }
 
-void sim_process_start(struct sim *sim, struct process *p)
+void sim_process_prepare(struct sim *sim, struct process *p)
 {
 	int64_t skew = sim->fault.skew_us;
 
-	p->alive = true;
-	p->killed = false;
-	p->fresh_bus = ~0U;
 	p->skew = skew > 0 ? (int64_t)rand_below(&sim->rand.base, (uint64_t)(2 * skew)) - skew : 0;
 	p->clock = (struct clock){ .wall_us = process_wall, .mono_us = process_mono };
 	rand_init_seeded(&p->rand, rand_u64(&sim->rand.base));
 	p->instance = ++sim->next_instance % (INSTANCE_MAX + 1);
+}
+
+void sim_process_start(struct sim *sim, struct process *p)
+{
+	p->alive = true;
+	p->killed = false;
+	p->fresh_bus = ~0U;
+	sim_process_prepare(sim, p);
 	p->bus = sim_bus_attach(sim->bus, p);
 	p->n_roles = p->n_running = 0;
 	add_role(p, "start", run_start);

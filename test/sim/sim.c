@@ -117,17 +117,19 @@ static enum store_mem_fate fate(void *ctx, void *instance, enum store_mem_call c
 {
 	/* The checker's handle has no instance. */
 	enum store_mem_fate drawn = instance ? sim_draw_fate(instance, call, write) : FATE_LAND;
+	const bool is_twin = instance && ((struct process *)instance)->is_twin;
 
-	if (call == STORE_MEM_WRITE && drawn <= FATE_LATE)
+	if (call == STORE_MEM_WRITE && drawn <= FATE_LATE && !is_twin)
 		sim_note_write(ctx, write);
 	return drawn;
 }
 
 /* ---- fibers ---------------------------------------------------------------------------- */
 
-void sim_yield(struct sim *sim UNUSED)
+void sim_yield(struct sim *sim)
 {
-	fiber_yield();
+	if (!sim->frozen)
+		fiber_yield();
 }
 
 bool sim_wait(struct role_fiber *rf, int64_t until)
@@ -173,6 +175,7 @@ static void advance(struct sim *sim, int64_t end)
 {
 	int64_t next = end;
 
+	sooner(&next, sim->twin.next_at);
 	for (unsigned i = 0; i < SIM_PROCESSES; i++) {
 		struct process *p = &sim->processes[i];
 
@@ -214,6 +217,7 @@ static void run_until(struct sim *sim, int64_t end)
 		struct role_fiber *rf;
 
 		sim_restore_step(sim);
+		sim_twin_step(sim);
 		if (sim_servers_run(sim))
 			start_dead(sim);
 		if (happens(sim, &next_kill, sim->fault.kill_us))
@@ -265,6 +269,7 @@ static void make_world(struct sim *sim)
 
 static void end_world(struct sim *sim)
 {
+	sim_twin_stop(sim);
 	for (unsigned i = 0; i < SIM_PROCESSES; i++)
 		sim_process_kill(sim, &sim->processes[i]);
 	for (unsigned i = 0; i < SIM_PROCESSES; i++) {
@@ -286,6 +291,7 @@ static void end_world(struct sim *sim)
 static void calm_world(struct sim *sim)
 {
 	sim_trace(sim, "the faults stop");
+	sim_twin_stop(sim);
 	sim->quiet = true;
 	sim->fault = (struct sim_fault){ .delay_us = US_PER_S };
 	if (!sim->scenario)
@@ -380,11 +386,13 @@ static bool run(struct sim *sim, uint64_t seed, const struct sim_scenario *scena
 		sim->shape = sim_some_shape(sim);
 	}
 	sim->shape.restores |= restores;
+	sim->shape.copies &= !restores;
 	if (sim->shape.restores) {
 		sim->now = 100 * US_PER_DAY; /* leaves room for an old debt */
 		sim->restore.next_at = sim->now + (int64_t)rand_below(&sim->rand.base, BUSY_US / 2);
 	}
 	sim->began = sim->now;
+	sim_twin_plan(sim);
 	/* Whose clock jumps may end what expires within days at once. */
 	sim->wall_high = sim->fault.jump_us ? sim->now + 3 * US_PER_DAY : 0;
 	make_world(sim);

@@ -25,6 +25,7 @@
  * Every bus message and worker call passes through its encoder, decoder and checks (lib/wire.h).  In a
  * quarter of the worlds billing runs, and the store is backed up and later restored (restore.c).
  * In half of those it is rolled back instead, without billing, and only the claims on the nodes can show that.
+ * In one world of eleven a copy of the store runs beside it (twin.c).
  *
  * Then the faults stop.  sim_check() (check.c) tells whether actual == desired and every
  * acknowledged request, change and deletion is honoured; the world has come to rest when
@@ -118,6 +119,7 @@ struct process {
 	const char *kind;
 	unsigned number;
 	bool alive, killed;
+	bool is_twin;       /* see twin.c; it has no fibers */
 	int64_t start_at;   /* mono; when it is not alive */
 	struct clock clock; /* the world's, with this process's error */
 	int64_t skew;
@@ -164,6 +166,7 @@ struct sim_shape {   /* what kind of world it is */
 	bool sharded; /* the cores hold leases and divide the shards; otherwise each has all */
 	bool restores;
 	bool unmarked;  /* the restore is a rollback that nobody announces */
+	bool copies;    /* see twin.c */
 	bool rots;      /* and workers scrub */
 	bool unnoticed; /* but not before the faults have stopped */
 	bool dies;      /* one node, for good */
@@ -186,6 +189,21 @@ struct sim_restore {
 	bool orphan[SIM_CIDS][SIM_NODES]; /* check_found.c */
 	bool listed;                      /* the operator has listed the entries, to release them */
 	bool billing;                     /* a core is in the emitter */
+};
+
+struct twin_node {                /* what the original has done there; times are mono */
+	char token[CID_TEXT_MAX]; /* its last one */
+	int64_t token_at;
+	int64_t driven_since;    /* with no long pause between two tokens */
+	int64_t witnessed_since; /* by tokens that the copy cannot know; 0: it is not */
+};
+
+struct sim_twin {
+	struct store_mem *store;                /* NULL before the copy and after the stop */
+	struct twin_server *server;             /* NULL unless it runs */
+	int64_t copied_at, started_at, next_at; /* mono */
+	bool is_resumed, must_stop;
+	struct twin_node nodes[SIM_NODES];
 };
 
 struct sim_change { /* a call that changes settings of a request */
@@ -230,6 +248,7 @@ struct sim {
 	bool frozen;                /* the scheduler itself uses the store */
 	const enum store_mem_fate *group_fate; /* of the merged write that is landing; else NULL */
 	struct sim_restore restore;
+	struct sim_twin twin;
 	struct sim_changes changes;
 	int64_t began; /* mono */
 	struct role_fiber *running;
@@ -454,6 +473,21 @@ bool sim_recover(struct process *p, bool *done, struct err *err);
 /* One step of a core's invoice processing. */
 bool sim_bill(struct process *p, struct pins *pins, int64_t *due_us, struct err *err);
 
+/* ---- a copy of the store (twin.c) ---- */
+/* For the scheduler: chooses the moment of the copy, does what is due, and ends the twin. */
+void sim_twin_plan(struct sim *sim);
+void sim_twin_step(struct sim *sim);
+void sim_twin_stop(struct sim *sim);
+/* A node has taken a token of the original, which was asked for at that time (mono). */
+void sim_twin_note_token(struct sim *sim, unsigned node, const char *cid, int64_t asked_at);
+/* R25: checks a call of the twin, and refuses one that would take the node. */
+bool sim_twin_may_call(struct sim *sim, unsigned node, const struct kubo_op *op, struct err *err);
+/* Whether the nodes may have pins that another history of the store has ordered. */
+static inline bool sim_has_other_history(const struct sim *sim)
+{
+	return sim->shape.restores || sim->shape.copies;
+}
+
 /* ---- scenarios (scenarios.c): stories that are told again and again ---- */
 struct sim_scenario {
 	const char *name, *what;
@@ -475,6 +509,14 @@ void sim_withdraw(struct sim *sim, unsigned c);     /* nobody provides it any mo
 void sim_node_dies(struct sim *sim, unsigned node);
 void sim_trouble_a_kubo(struct sim *sim);
 void sim_calm_kubos(struct sim *sim);
+void sim_process_prepare(struct sim *sim, struct process *p); /* its clock, seed and instance */
+struct replan_options sim_replan_options(struct process *p);
+struct worker_site { /* what a worker's options point to */
+	struct worker_policy policy;
+	struct worker_node_options nodes[2 * SIM_NODES];
+	char urls[2 * SIM_NODES][16];
+};
+struct worker *sim_worker_new(struct process *p, struct cluster *cluster, struct worker_site *site);
 void sim_process_start(struct sim *sim, struct process *p);
 bool sim_open_server(struct process *p, struct err *err); /* its store and its coordinator */
 void sim_close_server(struct process *p);

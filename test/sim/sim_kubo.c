@@ -1,6 +1,7 @@
 /* sim_kubo.c -- a process's client of the world's Kubos: other roles may run before and
  * after each call, and removals are held against what users were promised. */
 #include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/alloc.h"
@@ -16,6 +17,7 @@ struct sim_kubo {
 					       twice */
 	uint64_t token_op[2 * SIM_NODES];   /* the last pin/add of a claim */
 	int64_t token_asked_at[2 * SIM_NODES];
+	char token[2 * SIM_NODES][CID_TEXT_MAX];
 };
 
 static struct sim_kubo *downcast(struct kubo *kubo)
@@ -43,9 +45,13 @@ static bool sim_start(struct kubo *kubo, const struct kubo_op *op, uint64_t id, 
 	sim_yield(sim);
 	if (k->process->killed)
 		return err_set(err, ERR_CANCELED, "killed");
+	if (k->process->is_twin)
+		return sim_twin_may_call(sim, k->world_node[op->node], op, err) &&
+		       k->fake->ops->start(k->fake, op, id, err);
 	if (op->kind == KUBO_PIN_ADD && fake_is_claim(op->cid)) {
 		k->token_op[op->node] = id;
 		k->token_asked_at[op->node] = k->process->claim_asked_at;
+		(void)snprintf(k->token[op->node], CID_TEXT_MAX, "%s", op->cid);
 	}
 	if (op->kind == KUBO_PIN_LS)
 		sim_probe(sim, k->world_node[op->node], op->cid);
@@ -70,11 +76,16 @@ static bool sim_next(struct kubo *kubo, int64_t until_mono_us, struct kubo_done 
 	sim_yield(k->process->sim);
 	if (k->process->killed || !kubo_next(k->fake, until_mono_us, out))
 		return false;
+	if (k->process->is_twin)
+		return true;
 	if (out->kind == KUBO_PIN_ADD || out->kind == KUBO_REPO_STAT)
 		sim_check_room(k->process->sim, k->world_node[out->node]);
-	if (out->id == k->token_op[out->node] && out->outcome == KUBO_OK)
+	if (out->id == k->token_op[out->node] && out->outcome == KUBO_OK) {
 		sim_note_token(k->process->sim, k->world_node[out->node],
 			       k->token_asked_at[out->node]);
+		sim_twin_note_token(k->process->sim, k->world_node[out->node], k->token[out->node],
+				    k->token_asked_at[out->node]);
+	}
 	if (out->kind == KUBO_DAG_EXPORT && out->outcome == KUBO_OK)
 		sim_read_done(k->process->sim, k->world_node[out->node], out->id);
 	return true;

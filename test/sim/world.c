@@ -43,6 +43,7 @@ struct sim_shape sim_some_shape(struct sim *sim)
 	shape.unnoticed = shape.rots && sim->seed % 2 == 1;
 	shape.dies = rand_below(r, 4) == 0;
 	shape.limited = sim->seed % 7 < 2;
+	shape.copies = sim->seed % 8 == 2 && !shape.limited; /* a twin's fetches are not charged */
 	shape.relays = sim->seed % 11 == 6 ||
 		       sim->seed % 11 >= 8; /* none of the seeds that have a test of their own */
 	shape.combined = sim->seed % 3 != 0;
