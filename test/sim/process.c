@@ -296,6 +296,7 @@ struct worker *sim_worker_new(struct process *p, struct cluster *cluster, struct
 		snprintf(site->urls[i], sizeof(site->urls[i]), "fake:%0*u", (int)i + 1,
 			 p->nodes[i]);
 		site->nodes[i] = (struct worker_node_options){ .kubo.url = site->urls[i] };
+		site->nodes[i].is_found = p->sim->seed % 16 == 3 && !p->sim->scenario;
 		if (p->sim->shape.zoned)
 			site->nodes[i].zone = SIM_ZONE_NAME(p->nodes[i] % SIM_ZONES);
 	}

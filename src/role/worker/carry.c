@@ -33,6 +33,7 @@ struct task_view node_view(const struct node *node)
 				   .pin_name = w->pin_name,
 				   .store_id = w->store_id,
 				   .holder_stores = &node->holders.stores,
+				   .is_personal = node->options.is_found,
 				   .agent = node->agent,
 				   .rand = w->options.rand,
 				   .mem = w->mem,
@@ -310,6 +311,8 @@ static bool may_have_holder(const struct node *node, const struct task *t,
 {
 	if (t->step != TASK_PROBING)
 		return t->step == TASK_HOLDING;
+	if (node->options.is_found)
+		return true;
 	return t->copy.adopted || (done->outcome == KUBO_OK &&
 				   !pin_name_is_ours(node->worker->pin_name, done->pin.name));
 }

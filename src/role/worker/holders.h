@@ -4,6 +4,9 @@
  * Kubo keeps one pin of a CID, and its maker can remove it at any time.  An adopted recursive copy therefore gets a holder: a
  * recursive pin of root_block_holder(), named "pinfold/<store id> holder".  If the adopted pin goes, the blocks stay, and the
  * copy is repaired from them.  A holder stays until its copy is removed or becomes direct.  machine_hold.c pins and unpins it.
+ *
+ * A node that no operator has named is somebody's personal one, where `ipfs add` and `ipfs pin rm` may replace and remove our
+ * pin at any time.  There each recursive copy gets a holder.
  */
 #pragma once
 
@@ -31,6 +34,6 @@ void holders_begin_check(struct holders *holders);
 void holders_begin_rows(struct holders *holders, size_t n_pins);
 void holders_end_check(struct holders *holders);
 
-/* The check has met a pinned copy that has no pin and no holder of ours.  Gives it a task, as far as its budget goes. */
+/* The check has met a pinned copy that needs a holder and has none.  Gives it a task, as far as its budget goes. */
 bool holders_add_missing(struct node *node, const struct peer_pin *row, struct arena *mem,
 			 struct err *err) MUST_CHECK;

@@ -690,18 +690,24 @@ static void account_for(struct node *node, const struct peer_pin *row)
 }
 
 /* Only a pin of somebody else keeps the content. */
-static bool lacks_holder(const struct node *node, const struct peer_pin *row)
+static bool is_adopted(const struct node *node, const struct peer_pin *row)
 {
 	const struct inventory *inv = node->inventory;
 	const uint32_t h = hash(inv, row->cid);
 
-	if (!has_hash(inv, first_of(inv, h), h) ||
+	if (inv->foreign == 0 || !has_hash(inv, first_of(inv, h), h) ||
 	    hash_set_has(&inv->pinned_since, h | UNDER_OUR_NAME))
 		return false;
 	for (size_t i = first_of(inv, h); has_hash(inv, i, h); i++)
 		if (inv->seen[i] & UNDER_OUR_NAME)
 			return false;
-	return !find_holder(node, row, &(struct cid){ 0 });
+	return true;
+}
+
+static bool lacks_holder(const struct node *node, const struct peer_pin *row)
+{
+	return (node->options.is_found || is_adopted(node, row)) &&
+	       !find_holder(node, row, &(struct cid){ 0 });
 }
 
 /* No order makes the worker look at a copy that is kept without an order, so only this check can end its charge. */
@@ -743,7 +749,7 @@ static bool follow_up(struct node *node, const struct peer_pin *row, bool missin
 		return true;
 	if (row->size == 0)
 		return measure_add_stored(node, row->cid, node->inventory->mem, err);
-	return missing || node->inventory->foreign == 0 || !lacks_holder(node, row) ||
+	return missing || !lacks_holder(node, row) ||
 	       holders_add_missing(node, row, node->inventory->mem, err);
 }
 

@@ -23,6 +23,7 @@ struct task_view { /* of the task's node */
 	uint64_t walked;   /* by all fetches so far */
 	uint64_t listings; /* of direct pins that have begun */
 	bool is_collecting, is_listing, has_mfs, has_repair_slot;
+	bool is_personal;          /* see holders.h */
 	bool has_corrupt;          /* blocks, which Kubo would pin without a check */
 	const char *write_refusal; /* why it takes no copy, or NULL */
 	const char *drop_refusal;  /* why it keeps corrupt blocks, or NULL */

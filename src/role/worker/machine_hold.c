@@ -32,8 +32,9 @@ static bool can_have_holder(const struct task *t, const struct move *m)
 
 bool machine_lacks_holder(const struct task *t, const struct move *m)
 {
-	if (!t->copy.adopted || !wants_dag(t) || t->attempt.is_held ||
-	    m->view->policy->take_adopted)
+	if (!t->copy.adopted && !m->view->is_personal)
+		return false;
+	if (!wants_dag(t) || t->attempt.is_held || m->view->policy->take_adopted)
 		return false;
 	return (!t->order.is_migrated || t->order.doubts_holder) && can_have_holder(t, m);
 }

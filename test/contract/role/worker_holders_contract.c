@@ -106,6 +106,28 @@ static void a_settled_copy_gets_its_holder_without_a_report(void **state UNUSED)
 	assert_int_equal(r->reports, reports);
 }
 
+static void on_a_personal_node_each_copy_has_one(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with(1);
+	struct ulid id;
+
+	roles_pin(r, "ada", 1, NULL);
+	roles_run(r, US_PER_MIN);
+	r->worker->nodes[0]->options.is_found = true;
+	id = roles_pin(r, "ada", 2, NULL);
+	while (status(r, id) != STATUS_PINNED)
+		roles_run(r, 100 * US_PER_MS);
+	assert_true(has_holder(r, 2) && !has_holder(r, 1));
+	roles_run(r, CHECK_US + US_PER_MIN);
+	assert_true(has_holder(r, 1));
+	r->worker->nodes[0]->holders = (struct holders){ 0 }; /* as a standby's */
+	roles_unpin(r, "ada", id);
+	roles_run(r, US_PER_MIN);
+	assert_false(has_holder(r, 2));
+	assert_null(fake_kubo_pin(r->fake, 0, roles_text(r, 2)));
+	assert_int_equal(roles_entries(r), 0);
+}
+
 static void a_backlog_of_failing_pins_keeps_no_copy_from_its_holder(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with(1);
@@ -220,6 +242,7 @@ int main(void)
 		cmocka_unit_test(content_outlives_the_users_pin_and_is_freed_with_the_request),
 		cmocka_unit_test(a_standby_removes_a_holder_that_it_has_never_listed),
 		cmocka_unit_test(a_settled_copy_gets_its_holder_without_a_report),
+		cmocka_unit_test(on_a_personal_node_each_copy_has_one),
 		cmocka_unit_test(a_backlog_of_failing_pins_keeps_no_copy_from_its_holder),
 		cmocka_unit_test(a_check_of_the_holder_reads_its_copy),
 		cmocka_unit_test(own_pins_direct_requests_and_take_need_none),

@@ -1,5 +1,7 @@
 """Content that somebody else has pinned on a real Kubo node survives the removal of that pin."""
 
+import pathlib
+
 import servers
 from servers import Kubos, Pinfold, until
 
@@ -40,6 +42,18 @@ class Holders(servers.Story):
         self.assertTrue(self.survives_a_collection(cid))
         (holder,) = self.holders(p)
         self.assertNotIn(holder, p.cli("drift", "--foreign", "--node", "1").stdout)
+        p.unpin(pin)
+        until(lambda: not self.survives_a_collection(cid), "the content is freed")
+
+    def test_the_user_adds_and_removes_the_same_file_later_on_their_own_node(self):
+        p = Pinfold(self.dir / "found")
+        p.up_env = p.env(key=False, IPFS_PATH=str(pathlib.Path(self.kubo.tool.dir, f"node{self.kubo.n}")))
+        self.addCleanup(p.kill)
+        p.start().await_nodes(1)
+        cid = self.add(pin=False)
+        pin = self.pin(p, cid)
+        self.kubo.rpc("pin/rm", arg=self.add())
+        self.assertTrue(self.survives_a_collection(cid))
         p.unpin(pin)
         until(lambda: not self.survives_a_collection(cid), "the content is freed")
 
