@@ -21,6 +21,7 @@ struct kubo_connection {
 	struct clock clock;
 	struct curl_node *node;
 	CURLM *multi;
+	CURL *spare; /* of a finished call without a body; a new handle costs a sixth of a small call */
 	unsigned n_exchanges;
 	bool failed;
 	char *url, *gateway_url;         /* the latter is NULL unless it is configured */
@@ -39,6 +40,7 @@ struct kubo_exchange {
 	bool waits_for_caller; /* so the node is not to blame for the time since then */
 	struct slice unsent;   /* during a step */
 	bool last, done;
+	bool is_plain; /* its handle can be the spare one */
 	CURLcode result;
 	struct exchange_reply reply;
 
@@ -75,6 +77,7 @@ void kubo_connection_free(struct kubo_connection *c)
 	if (!c)
 		return;
 	assert(c->n_exchanges == 0);
+	curl_easy_cleanup(c->spare);
 	curl_multi_cleanup(c->multi);
 	curl_node_free(c->node);
 	xfree(c->url);
@@ -134,6 +137,9 @@ static size_t on_body(char *bytes, size_t size, size_t n, void *ctx)
 		buf_add(&x->reply.bytes, bytes, size * n);
 	else if (!exchange_reply_body(&x->reply, status_of(x), SLICE_OF(bytes, size * n)))
 		return 0;
+	/* libcurl would otherwise read one more buffer, and copy it aside. */
+	if (x->to_gateway && x->reply.bytes.len >= KUBO_PIECE_BYTES)
+		curl_easy_pause(x->easy, CURLPAUSE_RECV);
 	return size * n;
 }
 
@@ -205,9 +211,11 @@ static struct kubo_exchange *open_rpc(struct kubo_connection *c, const struct ku
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct kubo_exchange *x = exchange_new(c, request->idle_us);
 	struct slice base = buf_slice(&c->node->base);
+	const bool is_get = strcmp(request->command, PROBE_EXPVAR) == 0;
 
-	x->easy = curl_node_handle(c->node);
-	if (strcmp(request->command, PROBE_EXPVAR) == 0) {
+	x->is_plain = !request->content_type && !is_get;
+	x->easy = x->is_plain && c->spare ? TAKE(c->spare) : curl_node_handle(c->node);
+	if (is_get) {
 		base.len -= strlen("api/v0/");
 		curl_easy_setopt(x->easy, CURLOPT_HTTPGET, 1L);
 	}
@@ -467,6 +475,8 @@ void kubo_exchange_free(struct kubo_exchange *x)
 		curl_multi_remove_handle(x->c->multi, x->easy);
 	xfree(x->route_error);
 	xfree(x->unsent_gateway_call);
+	if (x->is_plain && x->done && x->result == CURLE_OK && !x->c->spare)
+		x->c->spare = TAKE(x->easy);
 	curl_easy_cleanup(x->easy);
 	curl_slist_free_all(x->headers);
 	exchange_reply_free(&x->reply);
