@@ -120,7 +120,10 @@ class BehindNginx(Balanced, servers.Story):
             f"ipfs://{self.site_cid}/docs/data.bin": self.site / "docs/data.bin",
         }
         command = [ROOT / "tools/helia", SCRIPT, self.front.url, Router(self).url, *files]
-        env = os.environ | {"NODE_EXTRA_CA_CERTS": str(self.tls[0])}
+        trusted = self.dir / "trusted.pem"  # npm may need the certificates that are trusted already
+        known = filter(None, [os.environ.get("NODE_EXTRA_CA_CERTS"), self.tls[0]])
+        trusted.write_text("\n".join(pathlib.Path(file).read_text() for file in known))
+        env = os.environ | {"NODE_EXTRA_CA_CERTS": str(trusted)}
         out = subprocess.run(command, env=env, capture_output=True, text=True, timeout=800, check=False)
         self.assertEqual(out.returncode, 0, out.stderr)
         expected = [[200, hashlib.sha256(file.read_bytes()).hexdigest()] for file in files.values()]

@@ -77,6 +77,9 @@ class Serving(Gateway):
         yield "HEAD", css, {"If-None-Match": etag}
         yield "GET", f"{root}/missing", {"Cache-Control": "only-if-cached"}
 
+    def assert_same(self, ours, theirs, _request_headers):
+        self.assertEqual(summary(ours), summary(theirs))
+
     def test_replies_equal_those_of_the_node_through_either_worker(self):
         for node, zone in zip(self.nodes, ("local", "remote"), strict=True):
             pin = self.add(self.site, "--zone", zone, "--chunker", f"size-{100_000 + node.n}")
@@ -88,7 +91,7 @@ class Serving(Gateway):
                     ours, theirs = (
                         servers.ask(p, method, path, None, headers) for p in (self.gateway, node.gateway_port)
                     )
-                    self.assertEqual(summary(ours), summary(theirs))
+                    self.assert_same(ours, theirs, headers)
                     if "Content-Length" in theirs.headers:
                         self.assertEqual(ours.headers["Content-Length"], theirs.headers["Content-Length"])
 
@@ -212,6 +215,14 @@ class OlderKubo(Serving):
     def setUpClass(cls):
         with mock.patch.dict(os.environ, KUBO_VERSION="v0.42.0", KUBO_EXACT="1"):
             super().setUpClass()
+
+    def assert_same(self, ours, theirs, request_headers):
+        """Its 304 lacks two headers that RFC 9110 requires, and that a later Kubo sends."""
+        if theirs.status == 304:
+            self.assertEqual(ours.headers["Etag"], request_headers["If-None-Match"])
+            self.assertIn("immutable", ours.headers["Cache-Control"])
+            del ours.headers["Etag"], ours.headers["Cache-Control"]
+        super().assert_same(ours, theirs, request_headers)
 
     def test_the_reply_has_the_older_header(self):
         path = f"/ipfs/{self.add(self.file(b'older'))['cid']}"

@@ -174,7 +174,7 @@ class Healthy(OnClock):
             ]
         )
         began, pins, long_jobs = self.clock.time(), [], set()
-        self.assertEqual(self.p.ask("POST", f"/v1/peers/{self.first.id}/gc").status, 202)
+        self.assertEqual(self.finish(self.p.ask, "POST", f"/v1/peers/{self.first.id}/gc").status, 202)
         while self.clock.time() - began < 60 * MINUTE:
             reply = self.finish(self.upload, data := os.urandom(1000), replicas=2)
             self.assertEqual(reply.status // 100, 2, reply.body)
