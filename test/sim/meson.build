@@ -72,6 +72,8 @@ test('sim limits fetches on a node with two workers', pinfold_sim, args: ['--see
 test('sim charges a DAG that is held behind a direct order', pinfold_sim, args: ['--seed', '68'], suite: 'sim', timeout: 300)
 test('sim keeps the root of an entry on a draining node', pinfold_sim, args: ['--seed', '6848'],
   suite: ['sim', 'more'], timeout: 300)
+test('sim records a root whose order a rollback has lost', pinfold_sim, args: ['--seed', '812'],
+  suite: ['sim', 'more'], timeout: 300)
 test('sim does not pin a removed root again for an old order', pinfold_sim, args: ['--seed', '8673'],
   suite: ['sim', 'more'], timeout: 300)
 test('sim measures a node that a second worker fills too', pinfold_sim, args: ['--seed', '596'], suite: ['sim', 'more'],

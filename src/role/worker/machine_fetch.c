@@ -45,8 +45,8 @@ bool machine_is_root_check_due(const struct task *t)
 {
 	if (!t->pin.is_there || t->attempt.root_checked || task_is_damaged(t))
 		return false;
-	/* A refused removal has reported the root.  To say nothing of it now would bring that order back. */
-	return t->order.root_first || t->pin.holds_root || t->copy.held == HOLDS_ROOT;
+	/* A planner must know of our own pin, even if no direct request wants it: it may be all that is left. */
+	return t->order.root_first || t->pin.holds_root || !t->pin.hidden;
 }
 
 /* Another probe follows, because a fetch must directly follow one. */
