@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <openssl/evp.h>
-#include <pthread.h>
 
 #include "base/alloc.h"
 #include "model/multihash.h"
@@ -23,23 +22,6 @@ static const struct function {
 	{ .code = 0xb240, .md = EVP_blake2b512 },
 	{ .code = 0xb260, .md = EVP_blake2s256 },
 };
-
-/* OpenSSL would look the implementation up again for each digest. */
-static EVP_MD *fetched[ARRAY_LEN(functions)];
-
-static void fetch_all(void)
-{
-	for (size_t i = 0; i < ARRAY_LEN(functions); i++)
-		fetched[i] = EVP_MD_fetch(NULL, EVP_MD_get0_name(functions[i].md()), NULL);
-}
-
-static const EVP_MD *md_of(const struct function *f)
-{
-	static pthread_once_t once = PTHREAD_ONCE_INIT;
-
-	pthread_once(&once, fetch_all);
-	return fetched[f - functions];
-}
 
 static struct multihash hash_of(const struct cid *cid)
 {
@@ -75,8 +57,8 @@ bool block_matches(const struct cid *cid, struct slice block)
 
 	if (!f)
 		return hash.code == MULTIHASH_IDENTITY && slice_eq(hash.digest, block);
-	if (!EVP_Digest(block.ptr, block.len, digest, &len, md_of(f), NULL) ||
-	    (f->twice && !EVP_Digest(digest, len, digest, &len, md_of(f), NULL)))
+	if (!EVP_Digest(block.ptr, block.len, digest, &len, f->md(), NULL) ||
+	    (f->twice && !EVP_Digest(digest, len, digest, &len, f->md(), NULL)))
 		alloc_failed(sizeof(digest));
 	return hash.digest.len <= len && slice_eq(hash.digest, SLICE_OF(digest, hash.digest.len));
 }
