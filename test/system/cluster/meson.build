@@ -23,7 +23,7 @@ system_tests += {
   'nats_recent': {'run': [files('nats_test.py'), 'RecentServer'], 'suites': ['once', 'full'], 'timeout': 1200},
   'production_cluster': {'run': [files('production_cluster_test.py')], 'suites': ['once', 'full']},
   'remote_worker': {'run': [files('remote_worker_test.py')], 'timeout': 600},
-  'rolling_restart': {'run': [files('rolling_restart_test.py')], 'suites': ['once', 'more'], 'priority': 20},
+  'rolling_restart': {'run': [files('rolling_restart_test.py')], 'suites': ['once', 'more'], 'alone': true},
   'run_cluster': {'run': [files('run_cluster_test.py')], 'suites': ['once', 'more']},
   'several_machines': {'run': [files('several_machines_test.py'), 'Readiness', 'Limits', 'Clocks', 'Workers'],
     'suites': ['more']},
