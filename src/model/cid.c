@@ -1,6 +1,7 @@
 #include "model/cid.h"
 
 #include <assert.h>
+#include <ctype.h>
 
 #include "model/excerpt.h"
 #include "model/multibase.h"
@@ -73,12 +74,28 @@ static bool parse_v0(struct slice text, struct cid *out, struct err *err)
 	return cid_decode(SLICE_OF(bytes, len), out, err);
 }
 
+/* Editors and phones capitalise the first letter of a line, and Kubo reads these bases in any case. */
+static char base_of(struct slice text)
+{
+	bool has_lower = false;
+
+	if (!memchr("BFKV", text.ptr[0], 4))
+		return (char)text.ptr[0];
+	for (size_t i = 1; i < text.len; i++) {
+		if (isupper(text.ptr[i]))
+			return (char)text.ptr[0];
+		has_lower |= islower(text.ptr[i]) != 0;
+	}
+	return (char)(has_lower ? tolower(text.ptr[0]) : text.ptr[0]);
+}
+
 static bool parse_v1(struct slice text, struct cid *out, struct err *err)
 {
 	uint8_t bytes[MULTIBASE_BYTES_MAX];
 	size_t len;
 
-	if (!multibase_decode(text, bytes, &len, err))
+	if (!multibase_decode_digits(base_of(text), SLICE_OF(text.ptr + 1, text.len - 1), bytes,
+				     &len, err))
 		return false;
 	if (starts_as_v0(SLICE_OF(bytes, len)))
 		return err_set(err, ERR_INVALID,
@@ -126,7 +143,7 @@ bool cid_parse(struct slice text, struct cid *out, char *base, struct err *err)
 	if (!(v0 ? parse_v0(text, out, err) : check_start(text, err) && parse_v1(text, out, err)))
 		return err_wrap(err, "cid \"%s\"", excerpt(text).text);
 	if (base)
-		*base = v0 ? CID_BASE_V0 : (char)text.ptr[0];
+		*base = v0 ? CID_BASE_V0 : base_of(text);
 	return true;
 }
 

@@ -61,6 +61,16 @@ static const struct {
 	  CODEC_LIBP2P_KEY },
 };
 
+static void a_capital_first_letter_is_read_as_the_small_one(void **state UNUSED)
+{
+	char base, text[CID_TEXT_MAX];
+	struct cid cid;
+
+	assert_true(cid_parse(SLICE_LIT("Bafkqaaa"), &cid, &base, &(struct err){ 0 }));
+	cid_text(&cid, base, text);
+	assert_string_equal(text, "bafkqaaa");
+}
+
 static void each_text_stands_for_its_bytes_and_back(void **state UNUSED)
 {
 	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
@@ -295,6 +305,7 @@ static void only_hashes_that_kubo_accepts_are_pinnable(void **state UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_capital_first_letter_is_read_as_the_small_one),
 		cmocka_unit_test(each_text_stands_for_its_bytes_and_back),
 		cmocka_unit_test(texts_that_are_no_canonical_cid_are_refused),
 		cmocka_unit_test(bytes_that_are_no_cid_are_refused),

@@ -47,21 +47,54 @@ static bool take_short(struct slice *text, bool strict, int min, int max, int *o
 	return take_number(text, two ? 2 : 1, min, max, out);
 }
 
+#define BAD_DATE "the date must be YYYY-MM-DD with a year from 0001 to 9999"
+
 /* *us is the start of the day. */
-static bool take_date(struct slice *text, bool strict, int64_t *us)
+static bool make_date(int year, int month, int day, int64_t *us)
+{
+	struct tm date = { .tm_year = year - TM_YEAR_BASE, .tm_mon = month - 1, .tm_mday = day };
+
+	*us = timegm(&date) * US_PER_S;
+	return month <= 12 && date.tm_mday == day; /* timegm() moves February 30 into March */
+}
+
+/* The functions that take a date return what is wrong with it, or NULL. */
+
+static const char *take_year_first(struct slice *text, bool strict, int64_t *us)
 {
 	char separator[2] = "";
 	int year, month, day;
-	struct tm date;
 
 	if (!take_number(text, 4, 1, 9999, &year) ||
 	    !take_one_of(text, strict ? "-" : "-/", separator) ||
 	    !take_short(text, strict, 1, 12, &month) || !take_one_of(text, separator, NULL) ||
 	    !take_short(text, strict, 1, 31, &day))
-		return false;
-	date = (struct tm){ .tm_year = year - TM_YEAR_BASE, .tm_mon = month - 1, .tm_mday = day };
-	*us = timegm(&date) * US_PER_S;
-	return date.tm_mday == day; /* timegm() moves February 30 into March */
+		return BAD_DATE;
+	return make_date(year, month, day, us) ? NULL : BAD_DATE;
+}
+
+static const char *take_year_last(struct slice *text, int64_t *us)
+{
+	char separator[2] = "";
+	int first, second, year;
+
+	if (!take_short(text, false, 1, 31, &first) || !take_one_of(text, "-/.", separator) ||
+	    !take_short(text, false, 1, 31, &second) || !take_one_of(text, separator, NULL) ||
+	    !take_number(text, 4, 1, 9999, &year))
+		return BAD_DATE;
+	if (first <= 12 && second <= 12 && first != second)
+		return "either the day or the month could come first";
+	if (first > 12)
+		return make_date(year, second, first, us) ? NULL : BAD_DATE;
+	return make_date(year, first, second, us) ? NULL : BAD_DATE;
+}
+
+static const char *take_date(struct slice *text, bool strict, int64_t *us)
+{
+	const bool is_year_last =
+		!strict && text->len > 2 && (!isdigit(text->ptr[1]) || !isdigit(text->ptr[2]));
+
+	return is_year_last ? take_year_last(text, us) : take_year_first(text, strict, us);
 }
 
 static bool take_fraction(struct slice *text, bool strict, int64_t *us)
@@ -140,10 +173,11 @@ static bool read_offset(struct slice text, bool strict, int64_t *us)
 /* What is wrong with the text, or NULL. */
 static const char *read_time(struct slice rest, bool strict, int64_t *us)
 {
-	int64_t date, clock = 0, offset = 0;
+	int64_t date = 0, clock = 0, offset = 0;
+	const char *wrong = take_date(&rest, strict, &date);
 
-	if (!take_date(&rest, strict, &date))
-		return "the date must be YYYY-MM-DD with a year from 0001 to 9999";
+	if (wrong)
+		return wrong;
 	if (strict || rest.len > 0) {
 		if (!take_one_of(&rest, strict ? "Tt" : "Tt ", NULL))
 			return strict ? "the date must be followed by T"
