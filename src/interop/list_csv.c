@@ -3,13 +3,16 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "interop/flag_names.h"
 #include "interop/list_parts.h"
+#include "model/cid_ref.h"
 #include "model/excerpt.h"
 
 enum cell_kind {
 	CELL_TARGET,
 	CELL_TEXT,
 	CELL_WORD,
+	CELL_SWITCH,
 	CELL_NUMBER,
 	CELL_LIST,
 	CELL_REPLICAS,
@@ -60,10 +63,16 @@ static const struct list_column known[] = {
 	{ "dateunpinned", "unpinned", CELL_UNPINNED, ADD },
 	{ "mode", "mode", CELL_WORD, ADD },
 	{ "replicas", "replicas", CELL_REPLICAS, ADD },
+	{ "copies", "replicas", CELL_REPLICAS, ADD },
+	{ "gateway", "gateway", CELL_SWITCH, ADD },
 	{ "priority", "priority", CELL_NUMBER, ADD },
 	{ "tags", "tags", CELL_LIST, ADD },
+	{ "tag", "tags", CELL_LIST, ADD },
 	{ "zones", "zones", CELL_LIST, ADD },
+	{ "zone", "zones", CELL_LIST, ADD },
 	{ "peertags", "peer_tags", CELL_LIST, ADD },
+	{ "nodetags", "peer_tags", CELL_LIST, ADD },
+	{ "nodetag", "peer_tags", CELL_LIST, ADD },
 	{ "ttl", "ttl", CELL_TEXT, ADD },
 	{ "expires", "expires", CELL_EXPIRY, ADD },
 	{ "expiresat", "expires", CELL_EXPIRY, ADD },
@@ -180,9 +189,11 @@ static bool map_columns(struct list_reader *r, const struct list_row *row, struc
 				t->columns[t->columns[k] < column ? i : k] = NULL;
 		}
 	}
-	for (size_t i = 0; i < row->n; i++)
+	for (size_t i = 0; i < row->n; i++) {
+		t->names[i] = arena_copy(r->kept, row->cells[i]);
 		if (!t->columns[i] && row->cells[i].len > 0)
 			list_note(r, "Ignored the column \"%s\"", excerpt(row->cells[i]).text);
+	}
 	return true;
 }
 
@@ -211,30 +222,6 @@ bool list_table_open(struct list_reader *r, struct slice line, struct err *err)
 
 /* ---- rows ---- */
 
-/* A number if the cell is one, else its text for the server to refuse. */
-static json_t *number_of(struct list_reader *r, struct slice cell)
-{
-	const char *text = (const char *)arena_copy(r->mem, cell).ptr;
-	json_t *number = json_loads(text + (*text == '+'), JSON_DECODE_ANY, NULL);
-
-	if (json_is_number(number))
-		return number;
-	json_decref(number);
-	return json_string(text);
-}
-
-/* "2", "2-3" or "all", as --copies takes them. */
-static json_t *replicas_of(struct list_reader *r, struct slice cell)
-{
-	struct slice max = cell, min = slice_cut(&max, '-');
-
-	if (slice_eq_str(cell, "all"))
-		return json_integer(-1);
-	if (min.len == 0 || max.len == 0)
-		return number_of(r, cell);
-	return json_pack("{s:o,s:o}", "min", number_of(r, min), "max", number_of(r, max));
-}
-
 static json_t *list_of(struct slice cell)
 {
 	json_t *items = json_array();
@@ -254,14 +241,14 @@ static json_t *value_of(struct list_reader *r, enum cell_kind kind, struct slice
 	char *text = arena_printf(r->mem, "%.*s", SLICE_FMT(cell));
 
 	if (kind == CELL_NUMBER)
-		return number_of(r, cell);
+		return flag_number(cell);
 	if (kind == CELL_LIST)
 		return list_of(cell);
 	if (kind == CELL_EXPIRY)
 		return strcasecmp(text, "never") ? json_string(text) : json_null();
 	for (char *c = text; kind != CELL_TEXT && *c; c++)
 		*c = (char)tolower((unsigned char)*c);
-	return kind == CELL_REPLICAS ? replicas_of(r, slice_str(text)) : json_string(text);
+	return kind == CELL_REPLICAS ? flag_copies(slice_str(text)) : json_string(text);
 }
 
 static void read_pairs(struct list_reader *r, struct slice cell, json_t *fields)
@@ -300,6 +287,23 @@ static bool is_row_number(struct slice cell)
 	return cell.len <= 10;
 }
 
+/* A second column may repeat the row's CID, as a link to it does. */
+static void note_other_cids(struct list_reader *r, const struct list_row *row, size_t used,
+			    struct slice target)
+{
+	for (size_t i = 0; r->use == LIST_PIN_ADD && i < used; i++) {
+		const struct slice cell = row->cells[i];
+
+		if (r->table.columns[i] || cell.len == 0 || !list_is_target(r, cell) ||
+		    slice_eq(cid_ref_split(cell).cid, cid_ref_split(target).cid))
+			continue;
+		list_note(r,
+			  "Did not pin the CIDs in the column \"%s\". To pin them, run the list "
+			  "again with only that column named \"cid\"",
+			  excerpt(r->table.names[i]).text);
+	}
+}
+
 static void read_row(struct list_reader *r, const struct list_row *row)
 {
 	const struct list_table *t = &r->table;
@@ -333,10 +337,14 @@ static void read_row(struct list_reader *r, const struct list_row *row)
 			read_pairs(r, row->cells[i], fields);
 		else if (column->kind == CELL_STATUS)
 			list_note(r, "Ignored the status that the pins had elsewhere");
+		else if (column->kind == CELL_SWITCH && slice_count(row->cells[i], '.') > 0)
+			list_note(r, "Ignored addresses in the column \"gateway\", which takes on "
+				     "or off");
 		else if (column->kind != CELL_UNPINNED)
 			json_object_set_new(fields, column->field,
 					    value_of(r, column->kind, row->cells[i]));
 	}
+	note_other_cids(r, row, used, target);
 	if (target.len == 0 || list_is_target(r, id)) {
 		list_emit(r, id, fields);
 	} else if (is_row_number(id)) {

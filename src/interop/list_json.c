@@ -1,4 +1,5 @@
 /* list_json.c -- JSON entries of a list: the bulk API's own objects and the listings of IPFS tools. */
+#include "interop/flag_names.h"
 #include "interop/list_parts.h"
 #include "json/json_reader.h"
 
@@ -108,6 +109,13 @@ static void read_native(struct list_reader *r, json_t *object)
 			target = text_of(object, targets[r->use][i]);
 		json_object_del(fields, targets[r->use][i]);
 	}
+	if (r->use == LIST_DENY && target.len == 0 && text_of(object, "anchor").len > 0) {
+		/* An entry of Bad Bits in its JSON form. */
+		target = slice_str(
+			arena_printf(r->mem, "//%.*s", SLICE_FMT(text_of(object, "anchor"))));
+		json_object_del(fields, "anchor");
+	}
+	flag_names_convert(fields);
 	list_emit(r, text_trim(target), fields);
 }
 

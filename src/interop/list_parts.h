@@ -31,6 +31,7 @@ struct list_table {
 	bool open; /* a header was read */
 	struct csv_parser parser;
 	const struct list_column *columns[LIST_COLUMNS_MAX]; /* NULL: ignored */
+	struct slice names[LIST_COLUMNS_MAX];                /* in the reader's `kept` */
 	size_t n_columns;
 	struct slice header; /* its line, in the reader's `kept` */
 	struct list_row row;

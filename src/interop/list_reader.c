@@ -89,6 +89,11 @@ static bool read_first(struct list_reader *r, struct slice line, struct err *err
 		r->held[r->n_held++] = (struct list_held){ r->line, arena_copy(r->kept, trimmed) };
 		return true;
 	}
+	if (slice_starts_with(trimmed, "- ") || slice_starts_with(trimmed, "cid: "))
+		return err_set(err, ERR_INVALID,
+			       "line %" PRIu64 ": The list is YAML, which Pinfold does not read. "
+			       "Convert it to JSON, or write one CID on each line.",
+			       r->line);
 	if (r->n_held > 0) { /* an unknown header is the likely cause of any ambiguity */
 		struct list_row *row = &r->table.row;
 

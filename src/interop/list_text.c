@@ -292,7 +292,23 @@ static void read_words(struct list_reader *r, struct slice line)
 	list_emit(r, target, fields);
 }
 
-/* "CID,name", or "CID<tab>status<tab>name" of `ipfs pin remote ls`. */
+/* Whether the text could be a CID with a typing error.  Names that long have a space or a dot. */
+static bool resembles_cid(struct slice text)
+{
+	const size_t shortest = 40;
+
+	return text.len >= shortest && slice_count(text, ' ') + slice_count(text, '.') == 0;
+}
+
+/* A removal takes no such row, because its first cell could be a damaged pin ID. */
+static bool is_name_and_cid(const struct list_reader *r, const struct list_row *row)
+{
+	if (r->use != LIST_PIN_ADD || row->n != 2 || !list_is_target(r, row->cells[1]))
+		return false;
+	return !list_is_target(r, row->cells[0]) && !resembles_cid(row->cells[0]);
+}
+
+/* "CID,name", "name,CID", or "CID<tab>status<tab>name" of `ipfs pin remote ls`. */
 static bool read_cells(struct list_reader *r, struct list_row *row, struct err *err)
 {
 	size_t name = 1;
@@ -300,6 +316,12 @@ static bool read_cells(struct list_reader *r, struct list_row *row, struct err *
 
 	while (row->n > 1 && row->cells[row->n - 1].len == 0)
 		row->n--;
+	if (is_name_and_cid(r, row)) {
+		fields = json_object();
+		list_set(fields, "name", row->cells[0]);
+		list_emit(r, row->cells[1], fields);
+		return true;
+	}
 	if (row->n > 1 && (is_remote_status(row->cells[1]) || is_mode(row->cells[1])))
 		name = 2;
 	if (!list_is_target(r, row->cells[0]) || row->n > name + 1)

@@ -7,6 +7,7 @@ interop = declare_dependency(
     'car_position.c',
     'car_reader.c',
     'cluster_pin_json.c',
+    'flag_names.c',
     'form_dag.c',
     'import_pin.c',
     'import_repair.c',

@@ -136,13 +136,20 @@ class Lists(servers.Story):
 
     def test_nothing_is_dropped_or_guessed_silently(self):
         self.assertIn('Ignored the column "size"', self.add(f"cid,size\n{A},3\n")[1])
-        pins, said = self.add(f"1,{A}\n2,{B}\n", code=1)
+        pins, said = self.add(f"1,{A},x\n2,{B},y\n", code=1)
         self.assertEqual((pins, said.count("no header")), ([], 1))
         pins, said = self.add(f"# paths\n/ipfs/{A}/sub/file.txt\n\nnonsense\n", code=1)
         self.assertEqual(pins, [])
         self.assertRegex(said, r"line 2: .*ipfs resolve")
         self.assertIn("line 4: ", said)
         self.assertIn("ipfs resolve", run(self.p, "pin", "add", f"/ipfs/{A}/sub", code=1))
+
+    def test_a_spreadsheet_with_the_names_of_the_flags(self):
+        self.add(f"cid;copies;gateway;zone;expires\r\n{A.capitalize()};3;off;eu;31/03/2098\r\n")
+        [pin] = self.p.ask("GET", "/v1/pins", headers={"Pinfold-Owner": self.owner}).json["pins"]
+        self.assertEqual([pin[name] for name in ("cid", "replicas", "meta", "zones", "expires")],
+                         [A, {"min": 3, "max": 3}, {"pinfold.gateway": "off"}, ["eu"], "2098-03-31T00:00:00.000Z"])
+        self.assertIn("day or the month", self.add(f"cid,expires\n{A},03/04/2098\n", code=1)[1])
 
     def test_whole_numbers_and_nulls_in_json(self):
         self.add(json.dumps({"cid": A, "priority": 5.0}))
