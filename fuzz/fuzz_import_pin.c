@@ -8,7 +8,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct import_pin pin;
 	struct err err = { 0 };
 
-	if (!import_pin_read(SLICE_OF(data, size), mem, &pin, &err)) {
+	if (!import_pin_read(SLICE_OF(data, size), 0, mem, &pin, &err)) {
 		assert(err.code == ERR_INVALID && err.text[0]);
 		return 0;
 	}

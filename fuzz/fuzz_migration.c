@@ -70,7 +70,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct err err;
 
 	check_peer_map(text, mem);
-	if (import_pin_repair(text, mem, &pin, &warning, &err))
+	if (import_pin_repair(text, 0, mem, &pin, &warning, &err))
 		check_transfer(&pin, mem);
 	if (!json_parse(text, &limits, &doc, &err))
 		return 0;

@@ -1,5 +1,6 @@
 #include "config/service_json.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "auth/password.h"
@@ -8,6 +9,8 @@
 #include "config/option_value.h"
 #include "kubo/address.h"
 #include "json/json_reader.h"
+
+#define NODE_ADDRESS "ipfs_connector.ipfshttp.node_multiaddress"
 
 static const struct conversion {
 	const char *from, *to;
@@ -194,7 +197,7 @@ static void add_labels(struct converter *c, json_t *node)
 
 static void convert_node(struct converter *c)
 {
-	static const char path[] = "ipfs_connector.ipfshttp.node_multiaddress";
+	static const char path[] = NODE_ADDRESS;
 	json_t *address = take(c, path), *node, *nodes;
 	struct err why;
 
@@ -278,6 +281,61 @@ static void convert_users(struct converter *c, struct rand *rand)
 	json_decref(logins);
 }
 
+/* ---- the settings that are in force ---- */
+
+/* ipfs-cluster names it after the component and the setting, such as CLUSTER_IPFSHTTP_PINTIMEOUT. */
+static bool is_variable_of(struct slice name, const char *path)
+{
+	CLEANUP(buf_free) struct buf expected = { 0 };
+
+	buf_add_str(&expected, "CLUSTER");
+	for (const char *at = strchr(path, '.'); *at; at++)
+		if (*at != '_')
+			buf_add_byte(&expected,
+				     *at == '.' ? '_' : (uint8_t)toupper((unsigned char)*at));
+	return slice_eq(name, buf_slice(&expected));
+}
+
+/* The setting that a variable overrides, if that is converted; otherwise NULL. */
+static const char *path_of_variable(struct slice name)
+{
+	for (size_t i = 0; i < ARRAY_LEN(conversions); i++)
+		if (is_variable_of(name, conversions[i].from))
+			return conversions[i].from;
+	return is_variable_of(name, NODE_ADDRESS) ? NODE_ADDRESS : NULL;
+}
+
+static void apply_variable(struct converter *c, struct slice value)
+{
+	const struct slice name = slice_cut(&value, '=');
+	const char *path = path_of_variable(name), *key;
+	json_t *number = json_loadb((const char *)value.ptr, value.len, JSON_DECODE_ANY, NULL);
+	json_t *parent = path ? parent_of(c, c->service, path, true, &key) : NULL;
+
+	if (!parent ||
+	    json_object_set_new(parent, key,
+				json_is_integer(number)
+					? json_incref(number)
+					: json_stringn((const char *)value.ptr, value.len)) != 0)
+		warn(c, arena_printf(c->mem, "%.*s", SLICE_FMT(name)),
+		     "This variable overrides the file in ipfs-cluster, and was not converted.");
+	json_decref(number);
+}
+
+/* ipfs-cluster pins on every node unless a factor is set. */
+static void apply_default_factors(struct converter *c)
+{
+	static const char *const names[] = { "replication_factor_min", "replication_factor_max" };
+	json_t *cluster = json_object_get(c->service, "cluster");
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		const json_t *factor = json_object_get(cluster, names[i]);
+
+		if (!json_is_string(factor) && json_number_value(factor) == 0)
+			json_object_set_new(cluster, names[i], json_integer(-1));
+	}
+}
+
 /* Lists the members of each section, and of each component within it. */
 static void leave_rest(struct converter *c)
 {
@@ -298,8 +356,8 @@ static void leave_rest(struct converter *c)
 	}
 }
 
-bool service_json_convert(json_t *service, const char *dir, struct rand *rand, json_t **out,
-			  struct err *err)
+bool service_json_convert(json_t *service, const char *dir, char *const *environment,
+			  struct rand *rand, json_t **out, struct err *err)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct converter c = { .service = service, .dir = dir, .mem = mem };
@@ -311,6 +369,10 @@ bool service_json_convert(json_t *service, const char *dir, struct rand *rand, j
 			       "section.");
 	c.config = json_object();
 	c.left = json_array();
+	for (; *environment; environment++)
+		if (slice_starts_with(slice_str(*environment), "CLUSTER_"))
+			apply_variable(&c, slice_str(*environment));
+	apply_default_factors(&c);
 	warn_of_open_ports(&c);
 	convert_users(&c, rand);
 	convert_node(&c);

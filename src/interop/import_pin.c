@@ -4,7 +4,10 @@
 #include <stdlib.h>
 
 #include "interop/cluster_pin_json.h"
+#include "interop/flag_names.h"
 #include "interop/settings_json.h"
+#include "model/duration.h"
+#include "model/excerpt.h"
 #include "model/time_text.h"
 
 /* Before 1.0, ipfs-cluster wrote a CID as {"/": "..."} and the type as a bit. */
@@ -45,6 +48,75 @@ static void convert_listing(json_t *object)
 	copy_member(object, "metadata", json_object_get(object, "meta"));
 	copy_member(object, "expire_at", json_object_get(object, "expires"));
 	copy_member(object, "timestamp", json_object_get(object, "created"));
+}
+
+/* An import knows only the time at which a pin expires. */
+static bool convert_ttl(json_t *object, int64_t now_us, struct err *err)
+{
+	const json_t *ttl = json_object_get(object, "ttl");
+	char text[TIME_TEXT_MAX];
+	int64_t us;
+
+	if (!ttl || json_is_null(ttl))
+		return true;
+	if (!duration_parse(json_slice(ttl), &us, err))
+		return err_wrap(err, "ttl");
+	if (us == 0 || us >= TIME_TEXT_END - now_us || json_object_get(object, "expires"))
+		return err_set(err, ERR_INVALID,
+			       "ttl must be positive, end before the year 10000, and not be "
+			       "combined with expires");
+	time_text_ms(now_us + us, text);
+	json_object_set_new(object, "expires", json_string(text));
+	json_object_set_new(object, "expire_at", json_string(text));
+	return true;
+}
+
+static bool convert_gateway(json_t *object, struct err *err)
+{
+	json_t *gateway = json_object_get(object, "gateway");
+	const json_t *meta = json_object_get(object, "metadata");
+
+	if (!gateway || json_is_null(gateway))
+		return true;
+	if (!slice_eq_str(json_slice(gateway), "on") && !slice_eq_str(json_slice(gateway), "off"))
+		return err_set(err, ERR_INVALID, "gateway must be \"on\" or \"off\"");
+	if (!meta || json_is_null(meta))
+		json_object_set_new(object, "metadata", json_object());
+	json_object_set(json_object_get(object, "metadata"), PIN_META_GATEWAY, gateway);
+	return true;
+}
+
+static bool is_read(const char *name)
+{
+	static const char *const others[] = { "cid",        "owner",      "mode",       "max_depth",
+					      "type",       "ttl",        "metadata",   "expire_at",
+					      "created",    "timestamp",  "shard_size", "reference",
+					      "pin_update", "allocations" };
+
+	FOR_EACH_SETTING (s, SETTINGS_ALL) {
+		if (strcmp(name, s->name) == 0)
+			return true;
+	}
+	for (size_t i = 0; i < ARRAY_LEN(others); i++)
+		if (strcmp(name, others[i]) == 0)
+			return true;
+	return false;
+}
+
+/* For a pin that somebody has written.  The output of a program has many members that describe a state. */
+static const char *name_unread(json_t *object, struct arena *mem)
+{
+	const char *name, *unread = NULL;
+	json_t *value;
+
+	json_object_foreach(object, name, value)
+	{
+		if (!is_read(name))
+			unread = arena_printf(mem, "%.200s%signored the field \"%s\"",
+					      unread ? unread : "", unread ? "; " : "",
+					      excerpt(slice_str(name)).text);
+	}
+	return unread;
 }
 
 static int by_bytes(const void *a, const void *b)
@@ -108,7 +180,8 @@ bool import_pin_settings(const json_t *object, struct arena *mem, struct import_
 	return true;
 }
 
-bool import_pin_read(struct slice text, struct arena *mem, struct import_pin *out, struct err *err)
+bool import_pin_read(struct slice text, int64_t now_us, struct arena *mem, struct import_pin *out,
+		     struct err *err)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
 	json_t *object;
@@ -123,10 +196,16 @@ bool import_pin_read(struct slice text, struct arena *mem, struct import_pin *ou
 	if (!out->from_status && !json_object_get(object, "replication_factor_min")) {
 		const char *id = json_string_value(json_object_get(object, "id"));
 
-		if (id)
+		if (id) {
 			out->id = arena_copy(mem, slice_str(id));
+		} else {
+			flag_names_convert(object);
+			out->unread = name_unread(object, mem);
+		}
 		convert_listing(object);
 	}
+	if (!convert_ttl(object, now_us, err) || !convert_gateway(object, err))
+		return false;
 	if (!cluster_pin_json_object(object, mem, &out->pin, &out->owner, err) ||
 	    !import_pin_settings(object, mem, &out->settings, err))
 		return false;

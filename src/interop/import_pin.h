@@ -33,11 +33,12 @@ struct import_pin {
 	struct slice owner; /* ptr NULL: none is named */
 	bool from_status;   /* status output, which has no replication factors or expiry */
 	struct slice id;    /* of a pin in a Pinfold listing, else empty */
+	const char *unread; /* a warning that names the members that were not read, or NULL */
 	struct pin_original original;
 };
 
-/* Reads one JSON object into `mem`.  ERR_INVALID names the member that is wrong. */
-bool import_pin_read(struct slice text, struct arena *mem, struct import_pin *out,
+/* Reads one JSON object into `mem`.  A `ttl` counts from `now_us`.  ERR_INVALID names the member that is wrong. */
+bool import_pin_read(struct slice text, int64_t now_us, struct arena *mem, struct import_pin *out,
 		     struct err *err) MUST_CHECK;
 
 /* Reads the members of SETTINGS_BESIDE_CLUSTER, and `expires`, into a zeroed *out. */

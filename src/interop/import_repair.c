@@ -11,6 +11,7 @@ static const char *const optional[] = { "name",        "metadata",   "meta",    
 
 struct repair {
 	struct arena *mem;
+	int64_t now_us;
 	const char *warning;
 };
 
@@ -39,11 +40,11 @@ static struct slice replace_nul(struct repair *r, struct slice text)
 	return SLICE_OF(copy, text.len);
 }
 
-static bool read_object(const json_t *object, struct arena *mem, struct import_pin *out,
-			struct err *err)
+static bool read_object(const json_t *object, int64_t now_us, struct arena *mem,
+			struct import_pin *out, struct err *err)
 {
 	char *text = json_dumps(object, JSON_COMPACT);
-	bool ok = import_pin_read(slice_str(text ? text : ""), mem, out, err);
+	bool ok = import_pin_read(slice_str(text ? text : ""), now_us, mem, out, err);
 
 	free(text);
 	return ok;
@@ -55,7 +56,7 @@ static bool is_usable(const char *name, json_t *value, struct err *why)
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	json_t *alone = json_pack("{ssso}", "cid", "bafkqaaa", name, value);
 	struct import_pin pin;
-	bool ok = read_object(alone, mem, &pin, why);
+	bool ok = read_object(alone, 0, mem, &pin, why);
 
 	json_decref(alone);
 	return ok;
@@ -109,15 +110,18 @@ static bool read_repaired(struct repair *r, struct slice text, struct import_pin
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(optional); i++)
 		repair_member(r, json_root_to_change(doc), optional[i]);
-	return read_object(json_root(doc), r->mem, out, err);
+	return read_object(json_root(doc), r->now_us, r->mem, out, err);
 }
 
+/* An opt-out of the gateway always stays. */
 static void fit_metadata(struct repair *r, struct pair_list *meta)
 {
-	size_t bytes = 0, kept = 0;
+	const bool opts_out = pin_meta_opts_out(*meta);
+	size_t bytes = opts_out ? strlen(PIN_META_GATEWAY "off") : 0, kept = 0;
 
 	for (size_t i = 0; i < meta->n; i++) {
-		size_t size = meta->at[i].key.len + meta->at[i].value.len;
+		const bool is_opt_out = opts_out && slice_eq_str(meta->at[i].key, PIN_META_GATEWAY);
+		const size_t size = is_opt_out ? 0 : meta->at[i].key.len + meta->at[i].value.len;
 
 		if (bytes + size > PIN_META_BYTES_MAX)
 			continue;
@@ -131,13 +135,15 @@ static void fit_metadata(struct repair *r, struct pair_list *meta)
 	meta->n = kept;
 }
 
-bool import_pin_repair(struct slice text, struct arena *mem, struct import_pin *out,
+bool import_pin_repair(struct slice text, int64_t now_us, struct arena *mem, struct import_pin *out,
 		       const char **warning, struct err *err)
 {
-	struct repair r = { .mem = mem };
+	struct repair r = { .mem = mem, .now_us = now_us };
 
-	if (!import_pin_read(text, mem, out, err) && !read_repaired(&r, text, out, err))
+	if (!import_pin_read(text, now_us, mem, out, err) && !read_repaired(&r, text, out, err))
 		return false;
+	if (out->unread)
+		warn(&r, out->unread);
 	fit_metadata(&r, &out->pin.metadata);
 	*warning = r.warning;
 	return true;

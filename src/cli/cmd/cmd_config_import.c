@@ -2,6 +2,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/text_input.h"
 #include "cli/client.h"
@@ -49,8 +50,8 @@ enum exit_code cmd_config_import(struct invocation *in)
 	if (!text_read_file(in->args[0], FILE_MAX, in->mem, &text, &err) ||
 	    !json_parse(text, &(struct json_limits){ 0 }, &doc, &err) ||
 	    !service_json_convert(json_root_to_change(doc),
-				  realpath(in->args[0], path) ? dirname(path) : ".", &rand, &result,
-				  &err)) {
+				  realpath(in->args[0], path) ? dirname(path) : ".", environ, &rand,
+				  &result, &err)) {
 		fprintf(stderr, "pinfold: %s: %s\n", in->args[0], err.text);
 		return EXIT_FAILED;
 	}

@@ -290,9 +290,11 @@ static bool take_pin(void *ctx, struct slice text, struct err *err)
 	struct cluster_pin pin;
 	struct slice owner;
 	struct err why;
+	struct clock clock;
 	bool denied;
 
-	if (!import_pin_repair(text, mem, &m->read, &warning, &why)) {
+	clock_init_system(&clock);
+	if (!import_pin_repair(text, clock_wall_us(&clock), mem, &m->read, &warning, &why)) {
 		refuse(m, &why);
 		return true;
 	}

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "cli/migrate/extra_pins.h"
 #include "cli/migrate/pin_file.h"
 #include "cli/migrate/temp_file.h"
@@ -325,9 +326,11 @@ bool migration_parse(struct migration *m, struct slice text, const char *where, 
 		     struct import_pin *out)
 {
 	const char *warning;
+	struct clock clock;
 	struct err why;
 
-	if (!import_pin_repair(text, mem, out, &warning, &why)) {
+	clock_init_system(&clock);
+	if (!import_pin_repair(text, clock_wall_us(&clock), mem, out, &warning, &why)) {
 		migration_refuse(m, where, why.text);
 		return false;
 	}

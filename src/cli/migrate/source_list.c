@@ -5,10 +5,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/clock.h"
 #include "base/text_input.h"
 #include "cli/list_notes.h"
-#include "model/duration.h"
 #include "model/time_text.h"
 
 #define CHUNK ((size_t)64 << 10)
@@ -56,31 +54,14 @@ static void on_refused(void *ctx, uint64_t line, const char *why)
 	migration_refuse(s->m, arena_printf(mem, "line %" PRIu64, line), why);
 }
 
-/* An import knows only the time at which a pin expires, and would drop one that it cannot read. */
-static bool resolve_expiry(json_t *entry, struct err *err)
+/* An import would drop an expiry that it cannot read. */
+static bool check_expiry(const json_t *entry, struct err *err)
 {
-	const json_t *ttl = json_object_get(entry, "ttl"),
-		     *expires = json_object_get(entry, "expires");
-	char text[TIME_TEXT_MAX];
-	struct clock clock;
-	int64_t us, now_us;
+	const json_t *expires = json_object_get(entry, "expires");
 
-	if (json_is_string(expires) && !time_text_parse(json_slice(expires), &us, err))
-		return err_wrap(err, "expires");
-	if (!ttl)
-		return true;
-	if (!duration_parse(json_slice(ttl), &us, err))
-		return err_wrap(err, "ttl");
-	clock_init_system(&clock);
-	now_us = clock_wall_us(&clock);
-	if (us == 0 || us >= TIME_TEXT_END - now_us || expires)
-		return err_set(
-			err, ERR_INVALID,
-			"ttl must be positive, end before the year 10000, and not be combined "
-			"with expires");
-	time_text_ms(now_us + us, text);
-	json_object_set_new(entry, "expires", json_string(text));
-	return true;
+	return !json_is_string(expires) ||
+	       time_text_parse(json_slice(expires), &(int64_t){ 0 }, err) ||
+	       err_wrap(err, "expires");
 }
 
 static void on_entry(void *ctx, uint64_t line, json_t *entry)
@@ -94,7 +75,7 @@ static void on_entry(void *ctx, uint64_t line, json_t *entry)
 
 	if (s->code)
 		return;
-	if (!resolve_expiry(entry, &err)) {
+	if (!check_expiry(entry, &err)) {
 		on_refused(s, line, err.text);
 		return;
 	}

@@ -8,6 +8,7 @@ import json
 import signal
 import subprocess
 import threading
+import time
 import urllib.parse
 
 import servers
@@ -478,6 +479,19 @@ class Content(Base):
         p.cli("config", "check", "--config", self.file("config.json", out.stdout))
         self.assertIn("not a service.json", p.cli("config", "import", self.file("other", "{}"), code=1).stderr)
 
+    def test_config_import_converts_the_settings_that_are_in_force(self):
+        self.start(1)
+        p, path = self.p, self.file("service.json", json.dumps({"cluster": {"peername": "a"}}))
+        self.assertEqual(json.loads(p.cli("config", "import", path).stdout),
+                         {"owner": {"replicas_min": -1, "replicas_max": -1}})
+        out = p.cli("config", "import", path, CLUSTER_REPLICATIONFACTORMIN="2", CLUSTER_REPLICATIONFACTORMAX="3",
+                    CLUSTER_IPFSHTTP_NODEMULTIADDRESS="/dns4/kubo/tcp/5001", CLUSTER_SECRET="hidden")
+        self.assertEqual(json.loads(out.stdout),
+                         {"owner": {"replicas_min": 2, "replicas_max": 3}, "kubo": [{"url": "http://kubo:5001"}]})
+        self.assertEqual([line.split()[0] for line in out.stderr.split("\n\n")[0].splitlines()],
+                         ["NEEDS", "CLUSTER_SECRET"])
+        self.assertNotIn("hidden", out.stderr)
+
     def test_config_import_carries_passwords_and_warns_of_what_matters(self):
         self.start(1)
         rest, proxy = servers.free_port(), servers.free_port()
@@ -612,6 +626,25 @@ class Lists(Base):
         self.assertEqual(("refused: line 2: expires" in ambiguous.stderr, len(self.listing())), (True, 5))
         for empty in "", "\n# nothing\n", "[]", "cid,size\n":
             self.assertIn("no pins", self.p.cli("migrate", self.file("empty", empty), code=1).stderr)
+
+    def test_a_written_pin_is_the_same_on_each_way_in(self):
+        self.start(1)
+        pin = {"cid": cid_of(1), "name": "Minutes", "gateway": "off", "ttl": "30d", "copies": "2-3", "zone": "eu"}
+        export = self.file("pins.jsonl", lines([pin]))
+        self.p.stop()
+        self.p.cli("store", "import", export, "--data", str(self.p.dir), "--owner", "imported")
+        self.p.start().await_nodes(1)
+        self.migrate(export, "--owner", "migrated")
+        self.p.cli("pin", "add", "-", "--owner", "added", stdin=lines([pin]))
+        for owner in "imported", "migrated", "added":
+            [got] = self.listing("--owner", owner)
+            days = round((datetime.datetime.fromisoformat(got["expires"]).timestamp() - time.time()) / 86400)
+            self.assertEqual((got["meta"], days, got["replicas"], got["zones"]),
+                             ({"pinfold.gateway": "off"}, 30, {"min": 2, "max": 3}, ["eu"]), owner)
+        said = self.p.cli("migrate", "-", stdin=lines([{"cid": cid_of(2), "colour": "red"}])).stderr
+        self.assertIn('ignored the field "colour"', said)
+        for wrong in {"gateway": "no"}, {"ttl": "soon"}, {"ttl": "1d", "expires": "2091-01-02"}:
+            self.assertIn(next(iter(wrong)), self.p.cli("migrate", "-", stdin=lines([pin | wrong]), code=1).stderr)
 
     def test_an_export_keeps_its_expiry_and_an_import_without_nodes_warns(self):
         self.start(1)
