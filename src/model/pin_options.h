@@ -34,6 +34,7 @@ struct pin_ask {
 	/* Every setting that is not given stays: a replacement gets those of the old pin, and new
 	 * metadata need not repeat an opt-out of the gateway. */
 	bool inherit;
+	bool inherits_unasked; /* its route has set `inherit`, which is then no part of the fingerprint */
 	bool inherit_mode;        /* a replacement also gets the old pin's mode, and not `direct` */
 	bool has_gateway_history; /* it continues an earlier pin, so no gateway default applies */
 	bool is_site;             /* a version of a site, which its owner means to publish */

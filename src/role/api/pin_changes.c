@@ -1,4 +1,5 @@
 /* What changes one pin: the same on /pins and /v1/pins, but for the shape and a status. */
+#include "model/cid.h"
 #include "model/excerpt.h"
 #include "model/origin_rank.h"
 #include "role/api/kept_copies.h"
@@ -25,6 +26,32 @@ static bool read_ask(struct call *c, enum v1_pin_form form, struct json_doc **do
 	return true;
 }
 
+/* The pin that the path names.  ipfs-cluster's request id is the CID, so /pins also takes that.  If there is no such pin,
+ * the call is refused. */
+static bool find_target(struct call *c, struct ulid *id, struct err *err)
+{
+	struct pin_page page;
+	struct slice bytes;
+	struct cid cid;
+
+	if (!c->psa || !cid_parse(c->params[0], &cid, NULL, &(struct err){ 0 })) {
+		(void)call_ulid(c, id);
+		return true;
+	}
+	bytes = cid_slice(&cid);
+	if (!store_list(c->api->options.store, c->owner,
+			&(struct pin_filter){ .cids = &bytes, .n_cids = 1 }, SLICE_LIT(""), 2,
+			c->mem, &page, err))
+		return false;
+	if (page.n == 0)
+		return reply_missing(c, "pin");
+	if (page.n > 1)
+		return reply_error(c, API_CONFLICT,
+				   "several of your pins have this CID; name one by its requestid");
+	*id = c->id = page.rows[0].request_id;
+	return true;
+}
+
 bool create_pin(struct call *c, struct err *err)
 {
 	CLEANUP(json_doc_free) struct json_doc *doc = NULL;
@@ -48,8 +75,12 @@ bool replace_pin(struct call *c, struct err *err)
 	struct pin_ask ask;
 	struct ulid old;
 
-	if (!call_ulid(c, &old) || !read_ask(c, V1_PIN_REPLACE, &doc, &ask))
+	if (!find_target(c, &old, err))
+		return false;
+	if (c->refused || !read_ask(c, V1_PIN_REPLACE, &doc, &ask))
 		return true;
+	if (c->psa) /* the standard cannot name every setting */
+		ask.inherit = ask.inherits_unasked = true;
 	return pin_reply_delegates(c, &reply.extra, err) &&
 	       pins_replace(c->api->options.pins, &call, old, &ask, c->mem, &reply.result,
 			    &reply.mark, err) &&
@@ -135,7 +166,9 @@ bool delete_pin(struct call *c, struct err *err)
 	struct pin_target target;
 	bool go;
 
-	if (!call_ulid(c, &target.id) || !call_key(c, &target.key))
+	if (!find_target(c, &target.id, err))
+		return false;
+	if (c->refused || !call_key(c, &target.key))
 		return true;
 	if (!if_match(c, target.id, &target.if_rev, &go, err))
 		return false;

@@ -633,7 +633,7 @@ struct slice pin_ask_fingerprint(const struct pin_ask *ask, struct ulid about, u
 	FOR_EACH_SETTING (s, ask->given | ALWAYS_IN_FINGERPRINT) {
 		add_setting(&b, s, ask);
 	}
-	if (ask->inherit)
+	if (ask->inherit && !ask->inherits_unasked)
 		add_number(&b, ask->inherit_mode);
 	SHA256(b.ptr, b.len, digest);
 	return arena_copy(mem, SLICE_OF(digest, sizeof(digest)));

@@ -112,6 +112,15 @@ bool pins_set_owner(struct pins *pins, const struct owner_row *expected,
 
 /* ---- the verbs -------------------------------------------------------------------------- */
 
+/* A client that cannot name an expiry keeps its content by replacing the pin, as far as the owner's limits allow. */
+static bool takes_default_expiry(const struct verb_call *v, const struct owner_pin *from)
+{
+	if (from->expires_at == 0)
+		return v->owner->ttl_max_us > 0;
+	return from->expires_at - v->now_us < pin_default_ttl(v->owner) &&
+	       pin_default_ttl(v->owner) > 0;
+}
+
 /* Decides what a replacement takes over from the pin `from`.  This follows the claim of the idempotency
  * key, whose fingerprint must not depend on the old pin, and precedes the gate. */
 static void inherit(struct verb_call *v, struct entry *e, const struct owner_pin *from)
@@ -123,6 +132,8 @@ static void inherit(struct verb_call *v, struct entry *e, const struct owner_pin
 
 	if (!same_content)
 		which &= ~(unsigned)SETTING_ORIGINS;
+	if (ask->inherits_unasked && takes_default_expiry(v, from))
+		which &= ~(unsigned)SETTING_EXPIRY;
 	if (ask->inherit_mode)
 		ask->direct = from->mode == PIN_DIRECT;
 	e->inherited.values = from->settings;

@@ -131,10 +131,10 @@ class Psa(unittest.TestCase):
             self.assertEqual(self.ask("GET", f"/pins/{made['requestid']}").status, 404)
         self.assertEqual(self.list(status=ALL), {"count": 0, "results": []})
 
-    def test_replacing_makes_a_new_request_with_the_new_body_alone(self):
+    def test_replacing_makes_a_new_request(self):
         for cid in (cid_of("replacement"), cid_of("replaced")):  # another CID, and the same
             old = self.add({"cid": cid_of("replaced"), "name": "old", "meta": {"a": "b"}})
-            reply = self.ask("POST", f"/pins/{old['requestid']}", {"cid": cid})
+            reply = self.ask("POST", f"/pins/{old['requestid']}", {"cid": cid, "name": "", "meta": {}})
             self.assertEqual(reply.status, 202)
             new = reply.json
             self.assertNotEqual(new["requestid"], old["requestid"])
@@ -143,6 +143,24 @@ class Psa(unittest.TestCase):
             self.assertEqual(self.ask("GET", f"/pins/{new['requestid']}").status, 200)
             self.assertEqual(self.ask("POST", f"/pins/{old['requestid']}", {"cid": cid}).status, 404)
         self.assertEqual(self.list(status=ALL)["count"], 2)
+
+    def test_a_replacement_keeps_the_settings_that_it_does_not_name(self):
+        kept = {"replicas": {"min": 1, "max": 3}, "zones": ["eu"], "tags": ["t"], "priority": 5, "meta": {"a": "b"},
+                "expires": "2091-01-02T00:00:00.000Z"}
+        old = self.ask("POST", "/v1/pins", {"cid": cid_of("old"), "name": "old", **kept}).json
+        body = {"cid": cid_of("new"), "name": "new", "meta": None}
+        new = self.ask("GET", f"/v1/pins/{self.ask('POST', '/pins/' + old['id'], body).json['requestid']}").json
+        self.assertEqual({name: new.get(name) for name in [*kept, "name"]}, kept | {"name": "new"})
+
+    def test_a_cid_stands_for_the_id_of_its_only_pin(self):
+        first, second = cid_of("first"), cid_of("second")
+        self.add({"cid": first, "name": "a"})
+        self.assertEqual(self.ask("POST", f"/pins/{first}", {"cid": second}).json["pin"], {"cid": second, "name": "a"})
+        other = self.add({"cid": second})
+        for method, body in ("DELETE", None), ("POST", {"cid": first}):
+            self.assertEqual(self.ask(method, f"/pins/{second}", body).status, 409)
+        self.ask("DELETE", f"/pins/{other['requestid']}")
+        self.assertEqual([self.ask("DELETE", f"/pins/{second}").status for _ in range(2)], [202, 404])
 
     def test_only_pinned_ones_are_listed_unless_a_status_is_given(self):
         self.add({"cid": cid_of("q"), "meta": {"test": "queued"}})

@@ -194,6 +194,15 @@ class Writers(Base):
         new = self.v1("POST", f"/v1/pins/{old}/replace", {"cid": self.new_block(), "inherit": True}, key=key)
         self.assertEqual((new["mode"], new.get("expires")), ("direct", None))
 
+    def test_a_standard_replacement_lives_at_least_as_long_as_a_new_pin(self):
+        self.v1("PATCH", "/v1/owners/daily", {"ttl": "24h"})
+        key = self.p.owner_key("daily")
+        for expiry, stays in ({"ttl": "1h"}, False), ({"ttl": "48h"}, True), ({"expires": None}, True):
+            old = self.v1("POST", "/v1/pins", {"cid": self.new_block(), **expiry}, key=key)
+            made = self.p.ask("POST", f"/pins/{old['id']}", {"cid": self.new_block()}, key).json["requestid"]
+            new = self.v1("GET", f"/v1/pins/{made}", key=key)
+            self.assertEqual(new.get("expires") == old.get("expires"), stays, expiry)
+
     def test_a_policy_sees_the_inherited_settings_also_in_a_replay(self):
         key = self.p.owner_key("ruled")
         old = self.p.pin(self.new_block(), key, priority=5)
