@@ -13,6 +13,7 @@ api = declare_dependency(
     'console/cookie.c',
     'console/files.c',
     'client_address.c',
+    'copy_checks.c',
     'credentials.c',
     'delegates.c',
     'download_reply.c',

@@ -112,6 +112,16 @@ class Api(servers.Story):
         key = self.p.owner_key("small")
         self.assertEqual([self.ask("POST", f"/pins/{cid_of(data)}", key).status for data in (b"1", b"2")], [200, 409])
 
+    def test_recover_restores_a_copy_that_its_node_has_lost(self):
+        kubo = self.kubos[0]
+        for key, is_of_all in (self.key, False), (self.p.key, True):
+            cid = cid_of(f"lost {is_of_all}")
+            self.ask("POST", f"/pins/{cid}?replication=2")
+            until(lambda cid=cid: self.statuses(cid) == ["pinned"] * 2, "it is pinned")
+            self.assertEqual(servers.ask(kubo.port, "POST", f"/api/v0/pin/rm?arg={cid}").status, 200)
+            self.assertEqual(self.ask("POST", "/pins/recover" if is_of_all else f"/pins/{cid}/recover", key).status // 100, 2)
+            until(lambda cid=cid: cid in kubo.pins(), "the node has it again", patience=60)
+
     def test_a_pin_without_enough_nodes_is_not_reported_as_done(self):
         cid = cid_of(b"nowhere")
         self.p.pin(cid, self.key, zones=["moon"])

@@ -229,6 +229,12 @@ class Inputs(Contents, Base):
             self.cluster_port, "POST", f"/add?{query}", body, {**FORM, "Authorization": f"Bearer {self.key}"}
         )
 
+    def test_ipfs_clusters_api_names_the_allocations(self):
+        for _ in range(20):
+            leaf = Block()
+            [added] = self.cluster_add("format=car", part("c") + car([leaf], leaf) + END).lines
+            self.assertIn(self.node.id, added.get("allocations", []))
+
     def test_ipfs_clusters_api_takes_a_partial_car(self):
         leaf = Block()
         root = Block(leaf)

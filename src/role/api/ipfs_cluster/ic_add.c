@@ -1,8 +1,12 @@
 /* POST /add. */
+#include <unistd.h>
+
 #include "role/api/ipfs_cluster/ic.h"
 #include "role/api/upload_stream.h"
 
 #define BUFFERED_MAX ((size_t)4 << 20) /* bytes of a reply with stream-channels=false */
+#define PLACEMENT_US (2 * US_PER_S)    /* how long a reply waits for the planner */
+#define POLL_US      (2 * US_PER_MS)
 
 struct adding {
 	struct call *c;
@@ -49,19 +53,32 @@ static bool put_pin(void *ctx, const struct pins_call *call, const struct pin_as
 	return ic_put_pin(((struct adding *)ctx)->c, call, ask, result, err);
 }
 
+/* Empty if the pin is not placed before `until_us` (mono).  It is stored, so no failure here fails the reply. */
+static struct slice_list await_allocations(struct call *c, const struct owner_pin *row,
+					   int64_t until_us)
+{
+	struct ic_pin pin;
+
+	for (int64_t pause_us = POLL_US;; pause_us *= 2) {
+		if (!ic_pin_read(c, row->cid, row, c->mem, &pin, &(struct err){ 0 }) || !pin.row)
+			return (struct slice_list){ 0 };
+		if (pin.copies->n_copies > 0 ||
+		    clock_mono_us(c->api->options.clock) + pause_us > until_us)
+			return pin.allocations;
+		usleep((useconds_t)pause_us);
+	}
+}
+
 static void done(void *ctx, const struct upload_root *roots, size_t n, struct buf *out)
 {
 	struct adding *a = ctx;
-	struct err ignored; /* the pin is stored; its allocations are optional in the reply */
-	struct ic_pin pin;
+	const int64_t until_us = clock_mono_us(a->c->api->options.clock) + PLACEMENT_US;
 
 	buf_add_str(out, a->streamed ? "" : "[");
 	for (size_t i = 0; i < a->n; i++)
 		buf_add_slice(out, a->lines[i]);
 	for (size_t i = 0; i < n; i++) {
-		if (!ic_pin_read(a->c, roots[i].pin->cid, roots[i].pin, a->c->mem, &pin, &ignored))
-			pin.allocations.n = 0;
-		write_entry(&roots[i].entry, pin.allocations, out);
+		write_entry(&roots[i].entry, await_allocations(a->c, roots[i].pin, until_us), out);
 		buf_add_str(out, a->streamed ? "\n" : i + 1 < n ? "," : "]\n");
 	}
 }

@@ -168,10 +168,23 @@ bool ic_statuses(struct call *c, struct err *err)
 	return reply_list(list, &q, err);
 }
 
+/* An inventory check concerns the pins of all owners, so only an operator starts one. */
+static void check_inventories(struct call *c)
+{
+	struct nodes *nodes = c->api->options.nodes;
+	struct worker_node node;
+
+	for (unsigned i = 0; call_is_operator(c) && nodes_at(nodes, i, &node); i++)
+		if (node.state == NODE_UP)
+			(void)nodes_verify(nodes, node.peer_no, &(struct verify_order){ 0 });
+}
+
 bool ic_recover_all(struct call *c, struct err *err)
 {
 	struct ic_query q;
 
-	return ic_query_read(c, &q, err) &&
-	       reply_list((struct list){ .c = c, .kind = LIST_RECOVER }, &q, err);
+	if (!ic_query_read(c, &q, err))
+		return false;
+	check_inventories(c);
+	return reply_list((struct list){ .c = c, .kind = LIST_RECOVER }, &q, err);
 }

@@ -3,6 +3,7 @@
 #include "kubo/classify.h"
 #include "migrate/peer_map.h"
 #include "model/excerpt.h"
+#include "role/api/copy_checks.h"
 #include "role/api/ipfs_cluster/ic.h"
 #include "role/api/kept_copies.h"
 #include "service/pins/pin_ask.h"
@@ -363,6 +364,25 @@ bool ic_retry(struct call *c, const struct ic_pin *pin, struct arena *mem,
 			       store_sync(c->api->options.store, mark, err));
 }
 
+/* A node may have lost a copy that the store shows as pinned.  False if the call is refused. */
+static bool check_copies(struct call *c, const struct ic_pin *pin)
+{
+	bool is_admitted = false;
+
+	for (size_t i = 0; pin->row && i < pin->copies->n_copies; i++) {
+		const struct copy *copy = &pin->copies->copies[i];
+
+		if (!copy_settled(copy))
+			continue;
+		is_admitted = is_admitted || copy_checks_admit(c);
+		if (!is_admitted)
+			return false;
+		(void)copy_checks_order(c, pin->row,
+					copy); /* the reply shows a node that is down */
+	}
+	return true;
+}
+
 static bool reply_status(struct call *c, bool recover, struct err *err)
 {
 	struct pins_result retry = { PINS_NOT_FOUND };
@@ -379,6 +399,8 @@ static bool reply_status(struct call *c, bool recover, struct err *err)
 		return true;
 	if (retry.outcome != PINS_DONE && retry.outcome != PINS_NOT_FOUND)
 		return reply_outcome(c, &retry);
+	if (recover && !check_copies(c, &pin))
+		return true;
 	ic_write_status(c, &pin, &peers, 0, &c->res->body);
 	return reply_json(c, 200);
 }

@@ -1,6 +1,7 @@
 /* What puts content at risk: pins that depend on one node, and checks of a pin's blocks. */
 #include <inttypes.h>
 
+#include "role/api/copy_checks.h"
 #include "role/api/pin_reply.h"
 #include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
@@ -8,8 +9,6 @@
 #include "role/attention/garbage.h"
 #include "service/redundancy.h"
 #include "store/kept.h"
-
-#define VERIFIES_PER_S 5 /* of one tenant */
 
 bool v1_read_nodes(struct call *c, struct node_list *out, struct err *err)
 {
@@ -161,28 +160,11 @@ bool v1_peer_dependents(struct call *c, struct err *err)
 
 /* ---- POST /v1/pins/{id}/verify ---- */
 
-/* NULL if the check was ordered. */
-static const char *order_check(struct call *c, const struct owner_pin *pin, const struct copy *copy)
-{
-	struct nodes *nodes = c->api->options.nodes;
-	struct worker_node node;
-
-	if (!copy->desired || (!copy_settled(copy) && !copy_is_damaged(copy)))
-		return "it is not pinned";
-	if (!nodes_get(nodes, copy->peer_no, &node) || node.state != NODE_UP)
-		return "its node is down";
-	return nodes_verify(nodes, copy->peer_no,
-			    &(struct verify_order){ .cid = pin->cid, .owner = pin->owner })
-		       ? NULL
-		       : "its worker has too many checks waiting, or does not answer";
-}
-
 bool v1_verify_pin(struct call *c, struct err *err)
 {
 	struct json_writer w = reply_writer(c);
 	struct pin_extra extra = { .published = c->api->published };
 	const struct owner_pin *pin;
-	struct rate_answer rate;
 	struct ulid id;
 
 	if (!call_ulid(c, &id))
@@ -191,9 +173,8 @@ bool v1_verify_pin(struct call *c, struct err *err)
 		return false;
 	if (!pin)
 		return reply_missing(c, "pin");
-	if (!call_is_operator(c) && !rate_take(c->api->verify_rate, c->owner, VERIFIES_PER_S,
-					       clock_mono_us(c->api->options.clock), &rate))
-		return reply_error(c, API_RATE, "Rate limit exceeded (5 checks/s). Retry in 1 s.");
+	if (!copy_checks_admit(c))
+		return true;
 	if (!pin_reply_look(c, pin, &extra, err))
 		return false;
 	json_begin_object(&w);
@@ -202,7 +183,7 @@ bool v1_verify_pin(struct call *c, struct err *err)
 	json_key(&w, "checks");
 	json_begin_array(&w);
 	for (size_t i = 0; i < extra.view->n_copies; i++) {
-		const char *refusal = order_check(c, pin, &extra.view->copies[i]);
+		const char *refusal = copy_checks_order(c, pin, &extra.view->copies[i]);
 
 		json_begin_object(&w);
 		json_key_bool(&w, "started", !refusal);
