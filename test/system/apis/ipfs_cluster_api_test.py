@@ -17,7 +17,7 @@ class Api(servers.Story):
         cls.kubos = [servers.FakeKubo("--id", peer) for peer in IDS]
         cls.port = servers.free_port()
         cls.p = servers.Pinfold(cls.dir, [k.url for k in cls.kubos], ipfs_cluster_listen=f"127.0.0.1:{cls.port}",
-                                ipfs_cluster_anonymous_owner="guest").start()
+                                ipfs_cluster_anonymous_owner="guest", worker_compare="1h").start()
         cls.addClassCleanup(cls.p.stop)
         cls.p.settle(2)
 
@@ -120,7 +120,7 @@ class Api(servers.Story):
             until(lambda cid=cid: self.statuses(cid) == ["pinned"] * 2, "it is pinned")
             self.assertEqual(servers.ask(kubo.port, "POST", f"/api/v0/pin/rm?arg={cid}").status, 200)
             self.assertEqual(self.ask("POST", "/pins/recover" if is_of_all else f"/pins/{cid}/recover", key).status // 100, 2)
-            until(lambda cid=cid: cid in kubo.pins(), "the node has it again", patience=60)
+            until(lambda cid=cid: cid in kubo.pins(), "the node has it again")
 
     def test_a_pin_without_enough_nodes_is_not_reported_as_done(self):
         cid = cid_of(b"nowhere")

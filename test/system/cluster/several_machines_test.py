@@ -111,9 +111,12 @@ class Readiness(Machines):
         until(lambda: p.ask("POST", "/v1/peers/1/verify").status == 202, "the worker takes orders")
         data = os.urandom(4 << 20)
 
+        def is_uploading():
+            return any(c["Active"] and c["Command"] in {"add", "dag/import"} for c in node.rpc("diag/cmds").json)
+
         def body():
             yield HEAD + data[: 2 << 20]
-            until(lambda: "add" in [call["Command"] for call in node.rpc("diag/cmds").json], "the upload runs")
+            until(is_uploading, "the upload runs")
             for member in members:
                 member.process.send_signal(signal.SIGTERM)
                 until(lambda m=member: not m.is_ready(), "the server stops")
