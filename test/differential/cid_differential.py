@@ -9,7 +9,7 @@ does an input that a rule refuses but we accept.
 usage: cid_differential.py VERDICTS REFEREE_SOURCE [COUNT [SEED]]
 """
 from differential import mutate, run
-from multiformats import B58, encode, number, varint
+from multiformats import B58, encode, number, uncapitalised, varint
 
 OUR_BASES = b"fFbBvVkKzmu"
 CID_MAX = 160
@@ -59,9 +59,15 @@ def stricter(kind, given, found):
         return "a path"
     if given[:2] != b"Qm" and given[:1] not in OUR_BASES:
         return "a base that CIDs are not written in"
-    if text != given:
+    if text != uncapitalised(given.decode("latin-1")).encode("latin-1"):
         return "not the canonical text"
     return None
 
 
-run("cid", make_input, stricter)
+def reword(given):
+    """The referee would write such a CID in capitals."""
+    small = uncapitalised(given.decode("latin-1")).encode("latin-1")
+    return ("t", small, "a capital first letter") if small != given and given.isalnum() else None
+
+
+run("cid", make_input, stricter, reword=reword)

@@ -9,7 +9,7 @@ import ipaddress
 import re
 
 from differential import mutate, run
-from multiformats import varint
+from multiformats import uncapitalised, varint
 
 BYTES_MAX, TEXT_MAX = 512, 4096
 LETTERS = [b"0", b"1", b"/", b".", b":", b"%", b"\n", b" ", b"Q", b"-"]
@@ -104,7 +104,7 @@ def loose_value(name, value, canonical):
             return None
         if value[:1] not in "fFbBvVkKzmu":
             return "a base that CIDs are not written in"
-        if value[:1] not in "zmu" and not is_one_case(value):
+        if value[:1] not in "zmu" and not is_one_case(value if name == "certhash" else uncapitalised(value)):
             return "not the canonical text of a value"
         if value[:1] == "u" and value != canonical:
             return "not the canonical text of a value"

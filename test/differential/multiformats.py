@@ -42,3 +42,8 @@ def encode(base, data):
     elif base == "u":
         text = base64.urlsafe_b64encode(data).decode().rstrip("=")
     return base + (text.upper() if base in "FBVK" else text)
+
+
+def uncapitalised(text):
+    """The text of a CID as we read it: a lone capital that names the base stands for the small letter."""
+    return text.lower() if text[:1] in ("B", "F", "K", "V") and text[1:].islower() else text

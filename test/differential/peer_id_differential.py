@@ -6,7 +6,7 @@ As cid_differential.py: agreement, or a rule below that says where we are strict
 usage: peer_id_differential.py VERDICTS REFEREE_SOURCE [COUNT [SEED]]
 """
 from differential import mutate, run
-from multiformats import B58, encode, number, varint
+from multiformats import B58, encode, number, uncapitalised, varint
 
 OUR_BASES = b"fFbBvVkKzmu"
 LETTERS = [b"0", b"1", b"Q", b"m", b"k", b"z", b"\n", b" ", b"/"]
@@ -52,7 +52,8 @@ def stricter(kind, given, found):
         return None
     if given[:1] not in OUR_BASES:
         return "a base that CIDs are not written in"
-    if given.decode() != encode(given[:1].decode(), b"\x01\x72" + data):
+    text = uncapitalised(given.decode())
+    if text != encode(text[:1], b"\x01\x72" + data):
         return "not the canonical text of a CID"
     return None
 

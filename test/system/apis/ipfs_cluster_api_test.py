@@ -119,7 +119,8 @@ class Api(servers.Story):
             self.ask("POST", f"/pins/{cid}?replication=2")
             until(lambda cid=cid: self.statuses(cid) == ["pinned"] * 2, "it is pinned")
             self.assertEqual(servers.ask(kubo.port, "POST", f"/api/v0/pin/rm?arg={cid}").status, 200)
-            self.assertEqual(self.ask("POST", "/pins/recover" if is_of_all else f"/pins/{cid}/recover", key).status // 100, 2)
+            target = "/pins/recover" if is_of_all else f"/pins/{cid}/recover"
+            self.assertEqual(self.ask("POST", target, key).status // 100, 2)
             until(lambda cid=cid: cid in kubo.pins(), "the node has it again")
 
     def test_a_pin_without_enough_nodes_is_not_reported_as_done(self):

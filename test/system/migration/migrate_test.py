@@ -514,7 +514,8 @@ class Content(Base):
         config, important = convert()
         self.assertEqual(sorted(important), ["api.ipfsproxy", "api.restapi.basic_auth_credentials",
                                              "ipfs_connector.ipfshttp.unpin_disable"])
-        p = self.serve("imported", config=self.file("config.json", config), ipfs_cluster_anonymous_owner="admin")
+        p = self.serve("imported", config=self.file("config.json", config), ipfs_cluster_anonymous_owner="admin",
+                       one_copy=False)
         anonymous = [servers.ask(rest, "GET", "/pins"), servers.ask(proxy, "POST", "/api/v0/pin/ls")]
         self.assertEqual([reply.status for reply in anonymous], [401, 200])
         pin_path = f"/pins/{cid_of(0)}"

@@ -215,13 +215,17 @@ class Writers(Base):
         self.assertEqual(first["id"], again["id"])
         self.assertEqual(self.p.ask("POST", target, body, **once).status, 422)
 
-    def test_other_replacements_keep_only_the_opt_out(self):
+    def test_a_replacement_without_inherit_keeps_only_the_opt_out(self):
         defaults = {"replicas": {"min": 1, "max": 1}, "priority": 0, "gateway": "off"}
-        for target in ("/v1/pins/{}/replace", "/pins/{}"):
-            cid = self.new_block()
-            self.v1("POST", target.format(self.make()["id"]), {"cid": cid})
-            self.assertEqual({name: settings_of(self.only_pin(cid))[name] for name in defaults}, defaults)
-            self.assertFalse({"name", "tags", "zones", "expires"} & settings_of(self.only_pin(cid)).keys())
+        cid = self.new_block()
+        self.v1("POST", f"/v1/pins/{self.make()['id']}/replace", {"cid": cid})
+        self.assertEqual({name: settings_of(self.only_pin(cid))[name] for name in defaults}, defaults)
+        self.assertFalse({"name", "tags", "zones", "expires"} & settings_of(self.only_pin(cid)).keys())
+
+    def test_a_standard_replacement_keeps_every_setting(self):
+        cid = self.new_block()
+        self.v1("POST", f"/pins/{self.make()['id']}", {"cid": cid})
+        self.expect(self.only_pin(cid), without(FIRST, "origins"))
 
     def test_the_ports_of_ipfs_cluster_keep_what_they_cannot_name(self):
         said = query({name: SECOND[name] for name in ("name", "meta")}) + f"&expire-at={SECOND['expires']}"
