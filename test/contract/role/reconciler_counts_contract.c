@@ -389,7 +389,8 @@ static void a_first_pin_that_moves_to_another_node_keeps_its_age(void **state UN
 	node = roles_copy(r, 1, 1).desired ? 0 : 1;
 	fake_kubo_fetch(r->fake, 1 - node, NULL, 3 * US_PER_S);
 	roles_wish(r, node + 1, PEER_FORGOTTEN);
-	roles_run(r, 20 * US_PER_S);
+	for (int i = 0; i < 20 && r->finished[SOURCE_API][true] == 0; i++)
+		roles_run(r, US_PER_S);
 	assert_int_equal(r->finished[SOURCE_API][true], 1);
 	assert_true(r->finished_us >= US_PER_MIN);
 	roles_run(r, 30 * US_PER_MIN);
