@@ -203,7 +203,7 @@ static void after_pinning(struct task *t, struct move *m)
 {
 	/* Kubo does not check the blocks that it has, so a fetch alone proves no repair. */
 	if (machine_is_read_due(t, m->view) || (t->attempt.fetched && t->pin.anchored) ||
-	    machine_lacks_holder(t, m))
+	    machine_lacks_holder(t, m) || machine_store_to_seek(t, m).len > 0)
 		machine_begin(t, m);
 	else if (t->attempt.fetched && m->done->progress.bytes > 0)
 		machine_settle_with_size(t, m, m->done->progress.bytes);

@@ -190,6 +190,20 @@ static void it_goes_when_only_a_direct_request_remains(void **state UNUSED)
 	assert_int_equal(status(r, root), STATUS_PINNED);
 }
 
+static void it_goes_when_a_direct_pin_replaces_a_lost_one(void **state UNUSED)
+{
+	CLEANUP(roles_free) struct roles *r = start_with(1);
+	const struct ulid whole = adopt(r, 1);
+	const struct ulid root = roles_pin(r, "ada", 1, &(struct pin_ask){ .direct = true });
+
+	roles_run(r, 5 * US_PER_S);
+	fake_kubo_lose_pin(r->fake, 0, roles_text(r, 1));
+	roles_unpin(r, "ada", whole);
+	roles_run(r, US_PER_MIN);
+	assert_false(has_holder(r, 1));
+	assert_int_equal(status(r, root), STATUS_PINNED);
+}
+
 static void the_holder_of_another_store_stays(void **state UNUSED)
 {
 	CLEANUP(roles_free) struct roles *r = start_with(1);
@@ -247,6 +261,7 @@ int main(void)
 		cmocka_unit_test(a_check_of_the_holder_reads_its_copy),
 		cmocka_unit_test(own_pins_direct_requests_and_take_need_none),
 		cmocka_unit_test(it_goes_when_only_a_direct_request_remains),
+		cmocka_unit_test(it_goes_when_a_direct_pin_replaces_a_lost_one),
 		cmocka_unit_test(the_holder_of_another_store_stays),
 		cmocka_unit_test(a_holder_without_a_record_keeps_its_content_in_lost_found),
 		cmocka_unit_test(a_copy_does_not_count_until_it_has_its_holder),
