@@ -6,6 +6,7 @@
 #include "interop/list_parts.h"
 #include "model/cid_ref.h"
 #include "model/deny_key.h"
+#include "model/root_block.h"
 #include "model/ulid.h"
 
 static size_t find_note(const struct list_reader *r, const char *text)
@@ -54,6 +55,16 @@ static bool is_cid(struct slice text)
 	struct cid cid;
 
 	return cid_parse(text, &cid, NULL, &ignored);
+}
+
+/* `ipfs pin ls` lists them beside the content that they keep. */
+static bool is_holder(struct slice text)
+{
+	struct err ignored;
+	struct cid cid;
+
+	return slice_starts_with(text, "bafyqa") && cid_parse(text, &cid, NULL, &ignored) &&
+	       root_block_is_holder(&cid);
 }
 
 /* Some tools print digests in upper case. */
@@ -140,6 +151,10 @@ static void emit(struct list_reader *r, struct slice target, json_t *fields)
 
 	if (mode && slice_starts_with(slice_str(mode), "indirect")) {
 		list_note(r, "Skipped indirect pins, which their recursive root covers");
+		return;
+	}
+	if (r->use == LIST_PIN_ADD && is_holder(ref.cid)) {
+		list_note(r, "Skipped holders, which are Pinfold's own pins of other content");
 		return;
 	}
 	if (target.len == 0) {

@@ -86,3 +86,13 @@ bool root_block_held(struct slice store_id, const struct cid *holder, struct cid
 			  &(struct err){ 0 }) &&
 	       root_block_holder(store_id, target, &again) && cid_eq(&again, holder);
 }
+
+bool root_block_is_holder(const struct cid *cid)
+{
+	const size_t id_at = 4 + 3; /* after the CID's header, and those of the list and the text */
+
+	if (cid->len <= id_at || cid->len <= id_at + cid->bytes[id_at - 1])
+		return false;
+	return root_block_held(SLICE_OF(cid->bytes + id_at, cid->bytes[id_at - 1]), cid,
+			       &(struct cid){ 0 });
+}

@@ -22,3 +22,6 @@ bool root_block_holder(struct slice store_id, const struct cid *target, struct c
 
 /* The reverse.  False unless `holder` is one of that store. */
 bool root_block_held(struct slice store_id, const struct cid *holder, struct cid *target);
+
+/* Whether it is a holder of any store. */
+bool root_block_is_holder(const struct cid *cid);

@@ -70,6 +70,13 @@ class Holders(servers.Story):
         until(lambda: not (self.kubo.pinned(pinned) or self.kubo.pinned(uploaded)), "the trial has unpinned both")
         self.assertTrue(self.survives_a_collection(pinned) and self.survives_a_collection(uploaded))
 
+    def test_a_list_of_the_nodes_pins_adds_no_holder(self):
+        p, cid = self.server("listed"), self.add()
+        self.pin(p, cid)
+        said = p.cli("pin", "add", "-", "--owner", "bob", stdin=f"{cid} recursive\n{self.holders(p)[0]} recursive\n")
+        self.assertIn("Skipped holders", said.stderr)
+        self.assertIn("1 pin accepted", said.stderr)
+
     def test_a_migration_needs_no_holder_and_lists_none(self):
         first, second = self.server("first"), self.server("second")
         cid = self.add()
