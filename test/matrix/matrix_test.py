@@ -143,6 +143,7 @@ class Move(Matrix):
         self.assertIn("migrate finish", it.cli("offsite", "rm", removed, code=1).stderr)
         it.paste(*section, 1)
         self.assertNotIn("nodes_shared", attention(it.p))  # without waiting for the next inventory check
+        it.cli("offsite", "sync")  # in the background, the comparison rests in proportion to its own duration
         self.check()
         self.probes["RemovedPins"].undo()
         noticed = self.probes["NoticedFile"].pin["cid"]
