@@ -239,15 +239,39 @@ static void convert_state(struct converter *c)
 	"This port needed no credentials. Give its clients keys, or set " \
 	"ipfs_cluster.anonymous_owner to admin."
 
-static void warn_of_open_ports(struct converter *c)
+/* ipfs-cluster names a variable after the component and the setting, such as CLUSTER_IPFSHTTP_PINTIMEOUT. */
+static bool is_variable_of(struct slice name, const char *path)
+{
+	CLEANUP(buf_free) struct buf expected = { 0 };
+
+	buf_add_str(&expected, "CLUSTER");
+	for (const char *at = strchr(path, '.'); *at; at++)
+		if (*at != '_')
+			buf_add_byte(&expected,
+				     *at == '.' ? '_' : (uint8_t)toupper((unsigned char)*at));
+	return slice_eq(name, buf_slice(&expected));
+}
+
+static bool has_credentials(struct converter *c, const char *path, char *const *environment)
+{
+	for (; *environment; environment++) {
+		struct slice value = slice_str(*environment);
+
+		if (is_variable_of(slice_cut(&value, '='), path))
+			return value.len > 0;
+	}
+	return is_set(peek(c, path));
+}
+
+static void warn_of_open_ports(struct converter *c, char *const *environment)
 {
 	if (is_set(peek(c, "api.restapi")) &&
-	    !is_set(peek(c, "api.restapi.basic_auth_credentials")))
+	    !has_credentials(c, "api.restapi.basic_auth_credentials", environment))
 		warn(c, "api.restapi", OPEN_PORT);
 	if (is_set(peek(c, "api.ipfsproxy")))
 		warn(c, "api.ipfsproxy", OPEN_PORT " Only pin and content commands are served.");
 	if (is_set(peek(c, "api.pinsvcapi")) &&
-	    !is_set(peek(c, "api.pinsvcapi.basic_auth_credentials")))
+	    !has_credentials(c, "api.pinsvcapi.basic_auth_credentials", environment))
 		warn(c, "api.pinsvcapi",
 		     "This port needed no credentials. Its clients need a key from `pinfold key "
 		     "create`.");
@@ -282,19 +306,6 @@ static void convert_users(struct converter *c, struct rand *rand)
 }
 
 /* ---- the settings that are in force ---- */
-
-/* ipfs-cluster names it after the component and the setting, such as CLUSTER_IPFSHTTP_PINTIMEOUT. */
-static bool is_variable_of(struct slice name, const char *path)
-{
-	CLEANUP(buf_free) struct buf expected = { 0 };
-
-	buf_add_str(&expected, "CLUSTER");
-	for (const char *at = strchr(path, '.'); *at; at++)
-		if (*at != '_')
-			buf_add_byte(&expected,
-				     *at == '.' ? '_' : (uint8_t)toupper((unsigned char)*at));
-	return slice_eq(name, buf_slice(&expected));
-}
 
 /* The setting that a variable overrides, if that is converted; otherwise NULL. */
 static const char *path_of_variable(struct slice name)
@@ -369,11 +380,11 @@ bool service_json_convert(json_t *service, const char *dir, char *const *environ
 			       "section.");
 	c.config = json_object();
 	c.left = json_array();
-	for (; *environment; environment++)
-		if (slice_starts_with(slice_str(*environment), "CLUSTER_"))
-			apply_variable(&c, slice_str(*environment));
+	for (char *const *variable = environment; *variable; variable++)
+		if (slice_starts_with(slice_str(*variable), "CLUSTER_"))
+			apply_variable(&c, slice_str(*variable));
 	apply_default_factors(&c);
-	warn_of_open_ports(&c);
+	warn_of_open_ports(&c, environment);
 	convert_users(&c, rand);
 	convert_node(&c);
 	convert_state(&c);

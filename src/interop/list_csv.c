@@ -337,7 +337,8 @@ static void read_row(struct list_reader *r, const struct list_row *row)
 			read_pairs(r, row->cells[i], fields);
 		else if (column->kind == CELL_STATUS)
 			list_note(r, "Ignored the status that the pins had elsewhere");
-		else if (column->kind == CELL_SWITCH && slice_count(row->cells[i], '.') > 0)
+		else if (column->kind == CELL_SWITCH &&
+			 strpbrk((const char *)row->cells[i].ptr, ".:/"))
 			list_note(r, "Ignored addresses in the column \"gateway\", which takes on "
 				     "or off");
 		else if (column->kind != CELL_UNPINNED)

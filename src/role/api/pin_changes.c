@@ -38,6 +38,9 @@ static bool find_target(struct call *c, struct ulid *id, struct err *err)
 		(void)call_ulid(c, id);
 		return true;
 	}
+	if (http_header_get(c->req, "Idempotency-Key")) /* a repetition would not find the pin */
+		return reply_error(c, API_INVALID,
+				   "with an Idempotency-Key, name the pin by its requestid");
 	bytes = cid_slice(&cid);
 	if (!store_list(c->api->options.store, c->owner,
 			&(struct pin_filter){ .cids = &bytes, .n_cids = 1 }, SLICE_LIT(""), 2,

@@ -160,6 +160,7 @@ class Psa(unittest.TestCase):
         for method, body in ("DELETE", None), ("POST", {"cid": first}):
             self.assertEqual(self.ask(method, f"/pins/{second}", body).status, 409)
         self.ask("DELETE", f"/pins/{other['requestid']}")
+        self.assertEqual(self.ask("DELETE", f"/pins/{second}", headers={"Idempotency-Key": "k"}).status, 400)
         self.assertEqual([self.ask("DELETE", f"/pins/{second}").status for _ in range(2)], [202, 404])
 
     def test_only_pinned_ones_are_listed_unless_a_status_is_given(self):

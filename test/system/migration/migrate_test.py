@@ -491,6 +491,9 @@ class Content(Base):
         self.assertEqual([line.split()[0] for line in out.stderr.split("\n\n")[0].splitlines()],
                          ["NEEDS", "CLUSTER_SECRET"])
         self.assertNotIn("hidden", out.stderr)
+        out = p.cli("config", "import", path, CLUSTER_RESTAPI_HTTPLISTENMULTIADDRESS="/ip4/0.0.0.0/tcp/9094",
+                    CLUSTER_RESTAPI_BASICAUTHCREDENTIALS="a:b")
+        self.assertNotIn("needed no credentials", out.stderr)
 
     def test_config_import_carries_passwords_and_warns_of_what_matters(self):
         self.start(1)
