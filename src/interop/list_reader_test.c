@@ -71,6 +71,8 @@ static const struct example {
 	{ LIST_PIN_ADD, "cid,Copies,Gateway,Zone,node-tag,tag\n" A ",3,Off,eu,ssd,\"x,y\"",
 	  "{'cid':'" A "','gateway':'off','peer_tags':['ssd'],'replicas':3,'tags':['x','y'],"
 	  "'zones':['eu']}." },
+	{ LIST_PIN_ADD, "cid,gateway\n" A ",http://localhost:8080",
+	  "{'cid':'" A "'}#Ignored addresses in the column" },
 	{ LIST_PIN_ADD, "cid,gateway\n" A ",https://g.example/",
 	  "{'cid':'" A "'}#Ignored addresses in the column" },
 	{ LIST_PIN_ADD, "{\"cid\":\"" A "\",\"copies\":\"2-3\",\"zone\":\"eu\",\"tag\":[\"x\"]}",

@@ -25,7 +25,7 @@ interop = declare_dependency(
     include_directories: inc, dependencies: interop_needs),
   include_directories: inc, dependencies: interop_needs)
 
-foreach t : ['car_form', 'car_position', 'cluster_pin_json', 'form_dag', 'list_reader',
+foreach t : ['car_form', 'car_position', 'cluster_pin_json', 'flag_names', 'form_dag', 'list_reader',
   'quoted_printable', 'settings_json', 'tar', 'upload_body']
   test('interop/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [interop, cmocka]), suite: 'unit')
