@@ -6,6 +6,7 @@ base = declare_dependency(
   link_with: static_library('base',
     'alloc.c', 'arena.c', 'backoff.c', 'buf.c', 'ca_bundle.c', 'cache.c', 'clock.c', 'counted.c', 'size_text.c',
     'dir.c', 'err.c', 'fair_lru.c', 'hex.c', 'jobs.c', 'log.c', 'loopback.c', 'map.c', 'metrics.c', 'metrics_table.c',
+    'nearest.c',
     'overlap.c', 'percent.c', 'rand.c', 'single_flight.c', 'text_input.c', 'thread_cache.c', 'wakeup.c', 'work_queue.c',
     include_directories: inc, dependencies: base_needs),
   include_directories: inc, dependencies: base_needs)

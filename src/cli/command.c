@@ -12,11 +12,11 @@
 
 #include "base/alloc.h"
 #include "base/log.h"
+#include "base/nearest.h"
 #include "cli/gateway_ban.h"
 #include "cli/guess.h"
 #include "cli/outcome.h"
 #include "cli/word_wrap.h"
-#include "config/nearest.h"
 #include "model/duration.h"
 
 static const struct command_option client_options[] = {

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/nearest.h"
 #include "cli/client_pages.h"
 #include "cli/outcome.h"
-#include "config/nearest.h"
 
 static bool is_zero(const json_t *object, const char *name)
 {

@@ -9,12 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/nearest.h"
 #include "base/text_input.h"
 #include "config/config_auth.h"
 #include "config/config_gateway.h"
 #include "config/config_ipfs_cluster.h"
 #include "config/config_kubo.h"
-#include "config/nearest.h"
 #include "config/option_value.h"
 #include "config/scylla_hosts.h"
 #include "config/service_links.h"

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
+#include "base/nearest.h"
 #include "base/text_input.h"
-#include "config/nearest.h"
 #include "kubo/address.h"
 #include "kubo/request.h"
 

@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "base/nearest.h"
 #include "config/fixture_test.h"
-#include "config/nearest.h"
 #include "config/option_value.h"
 
 static void every_default_is_within_its_own_range(void **state)

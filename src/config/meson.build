@@ -13,7 +13,6 @@ config = declare_dependency(
     'config_table.c',
     'find_kubo.c',
     'listen_address.c',
-    'nearest.c',
     'option_value.c',
     'scylla_hosts.c',
     'service_json.c',

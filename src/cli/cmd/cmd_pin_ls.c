@@ -137,6 +137,7 @@ static enum exit_code list_pages(struct client *client, size_t left, uint64_t *u
 
 enum exit_code cmd_pin_ls(struct invocation *in)
 {
+	static const char *const of_live_pins[] = { "lost", "contains", "status", "node" };
 	CLEANUP(client_close) struct client client = { 0 };
 	enum exit_code code;
 	uint64_t limit, unsearched = 0;
@@ -145,10 +146,10 @@ enum exit_code cmd_pin_ls(struct invocation *in)
 		return code;
 	if (is_given(in, "since") && !is_given(in, "removed"))
 		return usage_error(in, "--since requires --removed");
-	if (is_given(in, "lost") && is_given(in, "removed"))
-		return usage_error(in, "--lost cannot be combined with --removed");
-	if (is_given(in, "contains") && is_given(in, "removed"))
-		return usage_error(in, "--contains cannot be combined with --removed");
+	for (size_t i = 0; i < ARRAY_LEN(of_live_pins); i++)
+		if (is_given(in, of_live_pins[i]) && is_given(in, "removed"))
+			return usage_error(in, "--%s cannot be combined with --removed",
+					   of_live_pins[i]);
 	code = client_open(in, &client);
 	if (code)
 		return code;

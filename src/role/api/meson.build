@@ -1,9 +1,11 @@
 openapi = custom_target('openapi_json', input: 'openapi.json', output: 'openapi_json.c',
   command: [find_program('../../../tools/embed.py'), 'openapi_json', '@INPUT@', '@OUTPUT@'])
+query_names = custom_target('query_names', input: 'openapi.json', output: 'query_names_table.c',
+  command: [find_program('../../../tools/query_names.py'), '@INPUT@', '@OUTPUT@'])
 
 api_needs = [role, role_attention, nodes, content, interop, migrate, backup, offsite, json, net, grpc, slo, crypto]
 api = declare_dependency(
-  link_with: static_library('api', openapi, console_assets,
+  link_with: static_library('api', openapi, query_names, console_assets,
     'admission.c',
     'availability.c',
     'call.c',
@@ -58,6 +60,7 @@ api = declare_dependency(
     'psa/psa_count.c',
     'psa/search_slots.c',
     'query.c',
+    'query_names.c',
     'rate.c',
     'relay.c',
     'reply.c',
@@ -128,8 +131,8 @@ api = declare_dependency(
 
 foreach t : ['pace',
     'ipfs_gateway/conditions', 'ipfs_gateway/format', 'ipfs_gateway/page_links', 'ipfs_gateway/redirects',
-    'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'rate', 'router',
-  'slot_wait']
+    'client_address', 'delegates', 'ipfs_gateway/target', 'openapi_enums', 'psa/search_slots', 'query_names', 'rate',
+    'router', 'slot_wait']
   test('role/api/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [api, store_mem, cmocka]), suite: 'unit')
 endforeach

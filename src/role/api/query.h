@@ -1,7 +1,7 @@
 /*
  * query.h -- the query string of a listing, read strictly.
  *
- * Parameters that no listing has are ignored; one that is given twice is refused, but for
+ * Other parameters are left to query_names.h.  One that is given twice is refused, but for
  * lists, whose items may come with commas between them or one by one.
  */
 #pragma once

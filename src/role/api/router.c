@@ -17,6 +17,7 @@
 #include "role/api/call.h"
 #include "role/api/ipfs_cluster/proxy.h"
 #include "role/api/once.h"
+#include "role/api/query_names.h"
 
 #define CACHE_THREADS_IDLE 16
 
@@ -296,6 +297,13 @@ static bool run_in_turn(struct call *c, struct err *err)
 	return run_handler(c, err);
 }
 
+static bool run_admitted(struct call *c, struct err *err)
+{
+	if (!query_names_check(c->route->method, c->route->pattern, c->req->query, c->mem, err))
+		return reply_error(c, API_INVALID, err->text);
+	return decode_params(c, err) && run_in_turn(c, err);
+}
+
 static void finish(struct call *c, bool ok, const struct err *err)
 {
 	if (c->pacing == PACING_WAITS)
@@ -315,7 +323,7 @@ static void answer(struct call *c)
 
 	SPAN_SCOPE(c->span);
 
-	finish(c, ok && (!go || (decode_params(c, &err) && run_in_turn(c, &err))), &err);
+	finish(c, ok && (!go || run_admitted(c, &err)), &err);
 }
 
 static bool refuse_without_database(struct call *c)

@@ -404,6 +404,12 @@ class CidVersions(Base):
             self.assertEqual(self.left(), [self.v0_cid])
             self.p.pin(self.v1_cid)
 
+    def test_a_misspelled_filter_is_refused(self):
+        reply = self.p.ask("GET", "/v1/pins", tags="x")
+        self.assertEqual((reply.status, reply.json["detail"]), (400, 'unknown parameter "tags"; did you mean "tag"?'))
+        self.assertEqual(self.p.ask("DELETE", f"/v1/pins/{self.pin}?dry_run=true").status, 400)
+        self.assertEqual(self.left(), [self.v0_cid])
+
     def test_the_standard_apis_match_exactly(self):
         every = "queued,pinning,pinned,failed"
         self.assertEqual(self.v1("GET", "/pins", cid=self.v1_cid, status=every)["count"], 0)

@@ -62,8 +62,6 @@ static bool read_asked(struct call *c, struct asked *a, struct err *err)
 	    !query_one(c->req->query, "id", c->mem, &id, err) ||
 	    !query_one(c->req->query, "since", c->mem, &since, err))
 		return false;
-	if (filter->statuses || a->q.peer.ptr)
-		return err_set(err, ERR_INVALID, "status and peer do not apply to removed pins");
 	if (id.ptr && !ulid_parse(id, &a->id, err))
 		return err_wrap(err, "id");
 	if (since.ptr && !time_text_parse(since, &since_us, err))
