@@ -643,9 +643,9 @@ static void check_kubos(struct sim *sim, const struct truth *t, unsigned c,
 			sim_violated(sim, "node %u: only the block of cid %u is pinned", n, c);
 		if (copy && pin && fetched && !fake_kubo_has(sim->kubos, n, sim->texts[c]))
 			sim_violated(sim, "node %u: cid %u is not repaired", n, c);
-		/* After a restore it may belong to a request that the store has lost (R13). */
+		/* It may belong to a request that a restore has lost, or that only the twin has (R13). */
 		if (copy && pin && copy->mode == PIN_DIRECT && pin->type == KUBO_RECURSIVE &&
-		    !sim->shape.restores && !wants_dag(t) &&
+		    !sim->shape.restores && !sim->twin.fetched_dag[c][n] && !wants_dag(t) &&
 		    cid_codec(&sim->cids[c]) != CODEC_RAW &&
 		    pin_name_is_ours(SIM_PIN_NAME, pin->name))
 			sim_violated(sim,

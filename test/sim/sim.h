@@ -204,6 +204,8 @@ struct sim_twin {
 	int64_t copied_at, started_at, next_at; /* mono */
 	bool is_resumed, must_stop;
 	struct twin_node nodes[SIM_NODES];
+	bool fetched_dag[SIM_CIDS]
+			[SIM_NODES]; /* it has pinned that recursively, for its own requests */
 };
 
 struct sim_change { /* a call that changes settings of a request */

@@ -76,6 +76,9 @@ bool sim_twin_may_call(struct sim *sim, unsigned node, const struct kubo_op *op,
 		sim->now - n->token_at < SIM_CLAIM_US && sim->now - n->driven_since > RACE_US;
 	const bool is_witnessed = n->witnessed_since > 0 && sim->now - n->witnessed_since > RACE_US;
 
+	for (unsigned c = 0; c < SIM_CIDS && op->kind == KUBO_PIN_ADD; c++)
+		sim->twin.fetched_dag[c][node] |=
+			op->type == KUBO_RECURSIVE && strcmp(op->cid, sim->texts[c]) == 0;
 	if (!takes_node(op))
 		return true;
 	if (has_token(sim, node) && is_driven)
