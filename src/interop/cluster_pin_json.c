@@ -5,6 +5,7 @@
 
 #include "base/attr.h"
 #include "base/clock.h"
+#include "interop/settings_json.h"
 #include "model/cid.h"
 #include "model/multiaddr.h"
 #include "model/peer_id.h"
@@ -117,6 +118,12 @@ static void write_type(struct writing *w, int32_t type)
 
 bool cluster_pin_json_write(const struct cluster_pin *pin, struct slice owner, struct buf *out)
 {
+	return cluster_pin_json_export(pin, owner, &(struct pin_settings){ 0 }, out);
+}
+
+bool cluster_pin_json_export(const struct cluster_pin *pin, struct slice owner,
+			     const struct pin_settings *settings, struct buf *out)
+{
 	CLEANUP(arena_free) struct arena *mem = arena_new();
 	struct writing w = { json_writer(out), mem,
 			     pin->unknown.n == 0 && pin->unknown_options.n == 0 };
@@ -142,6 +149,7 @@ bool cluster_pin_json_write(const struct cluster_pin *pin, struct slice owner, s
 	json_key_i64(json, "max_depth", pin->max_depth);
 	write_cid(&w, "reference", pin->reference);
 	write_time(&w, "timestamp", pin->timestamp);
+	settings_json_write(json, settings, pin_settings_used(settings) & SETTINGS_BESIDE_CLUSTER);
 	json_end_object(json);
 	buf_add_byte(out, '\n');
 	return w.whole;

@@ -32,6 +32,7 @@
 #pragma once
 
 #include "model/cluster_pin.h"
+#include "model/pin_settings.h"
 #include "json/json_reader.h"
 
 #define CLUSTER_PIN_JSON_MAX ((size_t)1 << 20) /* bytes of an object that are read */
@@ -40,6 +41,10 @@
  * False: written, but the pin holds what the format has no word for, such as fields of newer
  * versions. */
 bool cluster_pin_json_write(const struct cluster_pin *pin, struct slice owner, struct buf *out);
+
+/* The same, with a member for each of SETTINGS_BESIDE_CLUSTER that is used.  ipfs-cluster ignores those. */
+bool cluster_pin_json_export(const struct cluster_pin *pin, struct slice owner,
+			     const struct pin_settings *settings, struct buf *out);
 
 /* All of `text`; what *out points to lies in `mem`, so does *owner, whose ptr is NULL if none is
  * named.  ERR_INVALID names the member, its value and what is allowed. */

@@ -8,6 +8,7 @@
 #include "interop/settings_json.h"
 #include "model/duration.h"
 #include "model/excerpt.h"
+#include "model/origin_url.h"
 #include "model/time_text.h"
 
 /* Before 1.0, ipfs-cluster wrote a CID as {"/": "..."} and the type as a bit. */
@@ -198,6 +199,8 @@ bool import_pin_read(struct slice text, int64_t now_us, struct arena *mem, struc
 
 		if (id) {
 			out->id = arena_copy(mem, slice_str(id));
+			if (json_object_get(object, ORIGIN_URLS))
+				out->unread = "ignored the field \"" ORIGIN_URLS "\"";
 		} else {
 			flag_names_convert(object);
 			out->unread = name_unread(object, mem);

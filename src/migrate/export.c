@@ -2,6 +2,7 @@
 
 #include "interop/cluster_pin_json.h"
 #include "migrate/shards.h"
+#include "model/origin_url.h"
 #include "store/store.h"
 
 #define PAGE_BYTES ((size_t)1 << 20)
@@ -155,7 +156,8 @@ static void write_pin(struct exporter *x, const struct cid_view *view, const str
 			cover(&pin, &all[i]);
 	restore_sharding(x, &pin);
 	x->page.unmapped += !allocate(x, view, r->create, &pin);
-	x->page.lossy += !cluster_pin_json_write(&pin, owner, &x->text);
+	x->page.lossy += !cluster_pin_json_export(&pin, owner, &r->revision->settings, &x->text) ||
+			 origins_urls(request_origins(r), x->scratch).n > 0;
 	x->page.pins++;
 }
 

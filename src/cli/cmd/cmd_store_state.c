@@ -167,7 +167,7 @@ enum exit_code cmd_store_export(struct invocation *in)
 	if (x.lossy)
 		fprintf(stderr,
 			"%s had settings that ipfs-cluster's JSON format cannot "
-			"hold; they were exported without them\n",
+			"hold, such as origin URLs; they were exported without them\n",
 			counted(x.lossy, "pin").text);
 	return EXIT_DONE;
 }
