@@ -94,6 +94,7 @@ service = declare_dependency(
     'pins/pin_kept.c',
     'pins/pin_list.c',
     'pins/pin_restore.c',
+    'pins/pin_reuse.c',
     'pins/pin_upload.c',
     'pins/pin_verb.c',
     'pins/pins.c',
@@ -120,7 +121,7 @@ endforeach
 
 foreach t : ['follows/follow', 'follows/ipns_key', 'follows/publish', 'follows/site',
   'follows/visit', 'pins/gate', 'pins/gateway_gaps', 'pins/pending_bytes', 'pins/pin_ask',
-  'pins/pin_fold', 'pins/pin_verb', 'pins/pins',
+  'pins/pin_fold', 'pins/pin_reuse', 'pins/pin_verb', 'pins/pins',
   'webhooks/destinations', 'webhooks/signing']
   test('service/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [service, store_mem, cmocka, threads]),

@@ -143,7 +143,11 @@ bool store_view(struct store *store, struct slice cid, struct arena *mem, struct
 bool store_views(struct store *store, const struct slice *cids, size_t n, struct arena *mem,
 		 struct cid_view *out, struct err *err) MUST_CHECK;
 
-/* The same without the facts, for half the price: who lists pins has them already. */
+/* As store_views(), but with the facts of one owner alone, and without copies. */
+bool store_owner_facts(struct store *store, struct slice owner, const struct slice *cids, size_t n,
+		       struct arena *mem, struct cid_view *out, struct err *err) MUST_CHECK;
+
+/* As store_view() without the facts, for half the price: who lists pins has them already. */
 bool store_copies(struct store *store, struct slice cid, struct arena *mem, struct cid_view *out,
 		  struct err *err) MUST_CHECK;
 

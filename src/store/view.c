@@ -1,3 +1,5 @@
+#include <assert.h>
+
 #include "store/copy_row.h"
 #include "store/handle.h"
 
@@ -188,6 +190,29 @@ bool store_views(struct store *store, const struct slice *cids, size_t n, struct
 		if (!views_read(store, wanted + i, some, &nothing, mem, err))
 			return false;
 	}
+	return true;
+}
+
+bool store_owner_facts(struct store *store, struct slice owner, const struct slice *cids, size_t n,
+		       struct arena *mem, struct cid_view *out, struct err *err)
+{
+	struct view_builder *builders = arena_new_array(mem, struct view_builder, n);
+	struct store_reading *readings = arena_new_array(mem, struct store_reading, n);
+	struct cid_query *queries = arena_new_array(mem, struct cid_query, n);
+
+	assert(owner.len > 0);
+	for (size_t i = 0; i < n; i++) {
+		builders[i] = (struct view_builder){ .mem = mem };
+		readings[i] = facts_reading(&queries[i], cids[i], store_bucket(store, cids[i]),
+					    owner, &builders[i]);
+	}
+	for (size_t i = 0, some; i < n; i += some) {
+		some = store_together_of(store, n - i);
+		if (!store_together(store, &nothing, readings + i, some, err))
+			return false;
+	}
+	for (size_t i = 0; i < n; i++)
+		out[i] = built(cids[i], &builders[i]);
 	return true;
 }
 

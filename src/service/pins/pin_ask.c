@@ -506,6 +506,23 @@ unsigned pin_ask_sets(const struct pin_ask *ask)
 	return sets;
 }
 
+unsigned pin_ask_differences(const struct pin_ask *ask, const struct pin_settings *pin,
+			     struct arena *mem)
+{
+	struct pin_settings asked = ask->settings, has = *pin;
+	unsigned differ = pin_settings_diff(&asked, &has);
+
+	if (differ & SETTING_META) {
+		asked.meta = pin_meta_with_gateway(inheritable_meta(asked.meta, mem), NULL, mem);
+		has.meta = pin_meta_with_gateway(inheritable_meta(has.meta, mem), NULL, mem);
+		if (pair_list_eq(asked.meta, has.meta))
+			differ &= ~(unsigned)SETTING_META;
+	}
+	if (ask->ttl_us)
+		differ &= ~(unsigned)SETTING_EXPIRY;
+	return differ & pin_ask_sets(ask);
+}
+
 bool pin_ask_inherit(struct pin_ask *ask, const struct pin_settings *from, unsigned which,
 		     struct arena *mem, unsigned *out, struct err *err)
 {

@@ -25,6 +25,10 @@
 /* The settings that `ask` sets, directly or through reserved keys.  It need not be checked. */
 unsigned pin_ask_sets(const struct pin_ask *ask);
 
+/* The settings that a checked `ask` sets, and in which `pin` has another value.  A ttl is not compared. */
+unsigned pin_ask_differences(const struct pin_ask *ask, const struct pin_settings *pin,
+			     struct arena *mem);
+
 /* Gives `ask`, which need not be checked, each of the settings `which` of `from` that it does not set.
  * *out tells which those were.  ERR_INVALID if its meta has no room for an opt-out of the gateway. */
 bool pin_ask_inherit(struct pin_ask *ask, const struct pin_settings *from, unsigned which,

@@ -379,34 +379,52 @@ static bool prepare(struct verb_call *v, struct entry *e, enum pin_verb verb, st
 	return verb_claim(v, e, err) && verb_claim_revision(v, e, err);
 }
 
-/* A verb on one live request. */
-static bool change_one(struct pins *pins, const struct pins_call *call, enum pin_verb verb,
-		       struct ulid id, uint64_t if_rev, const struct pin_ask *ask,
-		       struct arena *mem, struct pins_result *result, uint64_t *mark,
-		       struct err *err)
+/* A verb on live requests.  `asks` is NULL for a verb that changes no setting. */
+static bool change_live(struct pins *pins, const struct pins_call *call, enum pin_verb verb,
+			const struct pin_target *targets, const struct pin_ask *asks, size_t n,
+			struct arena *mem, struct pins_result *results, uint64_t *mark,
+			struct err *err)
 {
 	struct verb_call v;
-	struct entry *e;
-	bool ok;
+	bool ok = true;
 
-	if (!verb_begin(&v, pins, call, result, 1, mem, err))
+	if (!verb_begin(&v, pins, call, results, n, mem, err))
 		return false;
-	e = &v.entries[0];
-	verb_check_ask(&v, e, ask, false);
-	e->item.if_rev = if_rev;
-	ok = prepare(&v, e, verb, id, err) && verb_locate(&v, err);
-	if (ok && verb == VERB_REVISE && !e->settled && e->row)
-		gateway_gaps_apply_change(pins, e->row, &e->item.ask, mem);
-	ok = ok && verb_admit(&v, e, verb == VERB_RETRY ? GATE_RETRY : GATE_REVISE, err) &&
-	     verb_change(&v, err) && verb_confirm_revision(&v, e, err);
+	for (size_t i = 0; i < n && ok; i++) {
+		struct entry *e = &v.entries[i];
+
+		verb_check_ask(&v, e, asks ? &asks[i] : &(struct pin_ask){ .key = targets[i].key },
+			       false);
+		e->item.if_rev = targets[i].if_rev;
+		ok = prepare(&v, e, verb, targets[i].id, err);
+	}
+	ok = ok && verb_locate(&v, err);
+	for (struct entry *e = v.entries; e < v.entries + n && ok; e++) {
+		if (verb == VERB_REVISE && !e->settled && e->row)
+			gateway_gaps_apply_change(pins, e->row, &e->item.ask, mem);
+		ok = verb_admit(&v, e, verb == VERB_RETRY ? GATE_RETRY : GATE_REVISE, err);
+	}
+	ok = ok && verb_change(&v, err);
+	for (size_t i = 0; i < n && ok; i++)
+		ok = verb_confirm_revision(&v, &v.entries[i], err);
 	return verb_finish(&v, ok, mark, err);
+}
+
+bool pins_revise_all(struct pins *pins, const struct pins_call *call,
+		     const struct pin_target *targets, const struct pin_ask *asks, size_t n,
+		     struct arena *mem, struct pins_result *results, uint64_t *mark,
+		     struct err *err)
+{
+	return change_live(pins, call, VERB_REVISE, targets, asks, n, mem, results, mark, err);
 }
 
 bool pins_revise(struct pins *pins, const struct pins_call *call, struct ulid id, uint64_t if_rev,
 		 const struct pin_ask *ask, struct arena *mem, struct pins_result *result,
 		 uint64_t *mark, struct err *err)
 {
-	return change_one(pins, call, VERB_REVISE, id, if_rev, ask, mem, result, mark, err);
+	const struct pin_target target = { .id = id, .if_rev = if_rev };
+
+	return pins_revise_all(pins, call, &target, ask, 1, mem, result, mark, err);
 }
 
 bool pins_remove(struct pins *pins, const struct pins_call *call, const struct pin_target *targets,
@@ -438,10 +456,15 @@ bool pins_remove(struct pins *pins, const struct pins_call *call, const struct p
 	return verb_finish(&v, ok, mark, err);
 }
 
+bool pins_retry_all(struct pins *pins, const struct pins_call *call,
+		    const struct pin_target *targets, size_t n, struct arena *mem,
+		    struct pins_result *results, uint64_t *mark, struct err *err)
+{
+	return change_live(pins, call, VERB_RETRY, targets, NULL, n, mem, results, mark, err);
+}
+
 bool pins_retry(struct pins *pins, const struct pins_call *call, const struct pin_target *target,
 		struct arena *mem, struct pins_result *result, uint64_t *mark, struct err *err)
 {
-	const struct pin_ask ask = { .key = target->key };
-
-	return change_one(pins, call, VERB_RETRY, target->id, 0, &ask, mem, result, mark, err);
+	return pins_retry_all(pins, call, target, 1, mem, result, mark, err);
 }

@@ -198,8 +198,14 @@ bool pins_revise(struct pins *pins, const struct pins_call *call, struct ulid id
 struct pin_target {
 	struct ulid id;
 	struct slice key; /* idempotency key; empty = none */
-	uint64_t if_rev;  /* of a removal: the revision it must have now; 0 = any */
+	uint64_t if_rev;  /* the revision it must have now; 0 = any */
 };
+
+/* pins_revise() for `n` different requests.  Their idempotency keys are those of `asks`. */
+bool pins_revise_all(struct pins *pins, const struct pins_call *call,
+		     const struct pin_target *targets, const struct pin_ask *asks, size_t n,
+		     struct arena *mem, struct pins_result *results, uint64_t *mark,
+		     struct err *err) MUST_CHECK;
 
 /* Ends `n` requests by their owner's wish. */
 bool pins_remove(struct pins *pins, const struct pins_call *call, const struct pin_target *targets,
@@ -216,6 +222,11 @@ bool pins_remove_kept(struct pins *pins, const struct pins_call *call, struct ul
 bool pins_retry(struct pins *pins, const struct pins_call *call, const struct pin_target *target,
 		struct arena *mem, struct pins_result *result, uint64_t *mark,
 		struct err *err) MUST_CHECK;
+
+/* The same for `n` different requests. */
+bool pins_retry_all(struct pins *pins, const struct pins_call *call,
+		    const struct pin_target *targets, size_t n, struct arena *mem,
+		    struct pins_result *results, uint64_t *mark, struct err *err) MUST_CHECK;
 
 struct pins_prospect {
 	struct pin_settings settings; /* of the pin, with the owner's defaults */
