@@ -77,7 +77,7 @@ function listPinner() {
     for (let sent = 0; sent < entries.length; sent += BATCH_LINES) {
       report(`Pinning ${count(sent)} of ${count(entries.length)}`, sent / entries.length);
       const batch = entries.slice(sent, sent + BATCH_LINES);
-      const results = await postLines('/v1/bulk/create', batch.map(({ pin }) => requestOf(pin, values)), signal);
+      const results = await postLines('/v1/bulk/create?reuse=true', batch.map(({ pin }) => requestOf(pin, values)), signal);
       batch.forEach(({ line, pin }, i) => {
         const error = results[i] ? results[i].error : { code: 'The server did not answer.', detail: undefined };
         if (error) failures.push(`Line ${line}, ${abbreviated(String(pin.cid))}: ${error.detail ?? error.code}`);

@@ -327,7 +327,7 @@ route_handler psa_list, psa_get;
 route_handler v1_list_pins, v1_get_pin;
 route_handler v1_pin_content, v1_pin_stat, v1_pin_entries, v1_pin_missing, v1_pin_contains,
 	v1_create_download_link, v1_download;
-route_handler v1_bulk_create, v1_bulk_delete, v1_bulk_deny;
+route_handler v1_bulk_create, v1_bulk_update, v1_bulk_delete, v1_bulk_deny;
 route_handler v1_list_peers, v1_add_peer, v1_get_peer, v1_patch_peer, v1_remove_peer, v1_drain_peer,
 	v1_pause_peer, v1_resume_peer, v1_forget_peer, v1_gc_peer, v1_rebalance, v1_drift,
 	v1_foreign, v1_buckets;

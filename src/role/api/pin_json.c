@@ -14,7 +14,7 @@
 /* ---- reading ---------------------------------------------------------------------------- */
 
 struct fields { /* every member that a pin may have in any object */
-	struct slice cid, name, mode, ttl, key;
+	struct slice id, cid, name, mode, ttl, key;
 	const json_t *origins, *allocations, *meta;
 	bool inherit;
 	struct settings_json settings;
@@ -32,7 +32,8 @@ static const struct json_field psa_fields[] = {
 /* Kubo sends every address of its host, although the specification allows 20. */
 #define PSA_ORIGINS_MAX 1000
 
-#define OF_PATCH   (1U << V1_PIN_PATCH)
+#define OF_UPDATE  (1U << V1_PIN_PATCH_LINE)
+#define OF_PATCH   (1U << V1_PIN_PATCH | OF_UPDATE)
 #define OF_REPLACE (1U << V1_PIN_REPLACE)
 #define OF_LINE    (1U << V1_PIN_LINE)
 #define OF_NEW     (1U << V1_PIN_CREATE | OF_REPLACE | OF_LINE)
@@ -47,7 +48,8 @@ static const struct {
 	{ OF_NEW, { "mode", JSON_STR, AT(mode) } },
 	{ OF_NEW | OF_PATCH, { "ttl", JSON_STR, AT(ttl) } },
 	{ OF_REPLACE, { "inherit", JSON_FLAG, AT(inherit) } },
-	{ OF_LINE, { "key", JSON_STR, AT(key) } },
+	{ OF_LINE | OF_UPDATE, { "key", JSON_STR, AT(key) } },
+	{ OF_UPDATE, { "id", JSON_STR, .required = true, AT(id) } },
 };
 
 bool v1_read_strings(const json_t *value, const char *name, size_t max, struct arena *mem,
@@ -117,6 +119,7 @@ bool v1_read_pin(const json_t *body, enum v1_pin_form form, struct arena *mem, s
 		 struct err *err)
 {
 	struct json_field fields[ARRAY_LEN(v1_fields) + SETTINGS_JSON_MAX];
+	const bool is_new = OF_NEW & 1U << form;
 	size_t n_own = 0, n;
 	struct fields f = { 0 };
 	uint64_t found;
@@ -129,12 +132,12 @@ bool v1_read_pin(const json_t *body, enum v1_pin_form form, struct arena *mem, s
 	if (!json_fields(body, "", fields, n_own + n, JSON_UNKNOWN_REFUSED, &f, &found, err))
 		return false;
 	out->key = f.key; /* a refusal names it too */
-	if (form != V1_PIN_PATCH && !read_cid(f.cid, mem, out, err))
+	if (is_new && !read_cid(f.cid, mem, out, err))
 		return false;
 	if (!settings_json_read(&f.settings, SETTINGS_ALL, found >> n_own, mem, &out->settings,
 				&out->given, err))
 		return false;
-	if (form != V1_PIN_PATCH) /* they belong to the creation */
+	if (is_new) /* they belong to the creation */
 		out->given &= ~(unsigned)SETTING_ORIGINS;
 	out->inherit = f.inherit;
 	out->inherit_mode = f.inherit && !f.mode.ptr;

@@ -26,8 +26,9 @@ bool psa_read_pin(const json_t *body, struct arena *mem, struct pin_ask *out,
 enum v1_pin_form {
 	V1_PIN_PATCH,
 	V1_PIN_CREATE,
-	V1_PIN_REPLACE, /* a PinCreate with `inherit` */
-	V1_PIN_LINE,    /* a PinCreate with `key` */
+	V1_PIN_REPLACE,    /* a PinCreate with `inherit` */
+	V1_PIN_LINE,       /* a PinCreate with `key` */
+	V1_PIN_PATCH_LINE, /* a PinPatch with `key`, and `id` for the caller to read */
 };
 
 /* As psa_read_pin() for the objects of /v1, which refuse unknown members. */

@@ -32,6 +32,7 @@ static const struct route routes[] = {
 	{ METHOD_POST, "/v1/removed/restore", ACTION_PINS_WRITE, false, v1_restore_removed,
 	  REPEAT_SAME },
 	{ METHOD_POST, "/v1/bulk/create", ACTION_PINS_WRITE, true, v1_bulk_create, REPEAT_LINES },
+	{ METHOD_POST, "/v1/bulk/update", ACTION_PINS_WRITE, true, v1_bulk_update, REPEAT_LINES },
 	{ METHOD_POST, "/v1/bulk/delete", ACTION_PINS_DELETE, true, v1_bulk_delete, REPEAT_LINES },
 	{ METHOD_POST, "/v1/bulk/deny", ACTION_CLUSTER_WRITE, true, v1_bulk_deny, REPEAT_LINES },
 	{ METHOD_POST, "/v1/bulk/parse", ACTION_PINS_READ, false, v1_bulk_parse, REPEAT_NEVER },

@@ -14,6 +14,22 @@ bool page_read(struct call *c, struct query *q)
 	       (reply_error(c, API_INVALID, why.text), false);
 }
 
+bool v1_read_flag(struct call *c, const char *name, bool *out)
+{
+	struct slice text;
+	struct err why;
+
+	if (!query_one(c->req->query, name, c->mem, &text, &why))
+		return reply_error(c, API_INVALID, why.text), false;
+	if (text.ptr && !slice_eq_str(text, "true") && !slice_eq_str(text, "false"))
+		return reply_error(c, API_INVALID,
+				   arena_printf(c->mem, "the parameter '%s' must be true or false.",
+						name)),
+		       false;
+	*out = slice_eq_str(text, "true");
+	return true;
+}
+
 bool all_owners_allowed(struct call *c, const struct query *q)
 {
 	struct err err;

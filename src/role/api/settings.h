@@ -37,3 +37,6 @@ bool word_check(struct slice word, const char *name, struct err *err) MUST_CHECK
 
 /* The `overlap` of a rotation, from a body that may be missing.  False: replied to. */
 bool overlap_read(struct call *c, int64_t *us);
+
+/* A query parameter that is true or false, and false if it is absent.  False: replied to. */
+bool v1_read_flag(struct call *c, const char *name, bool *out);

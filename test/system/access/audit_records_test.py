@@ -126,6 +126,7 @@ route(
     ),
 )
 route("POST /v1/bulk/create", of_new_cid(lambda cid: Call(cid, raw=ndjson({"cid": cid}))))
+route("POST /v1/bulk/update", of_pin(lambda pin, _: Call('now {"priority":3}', raw=ndjson({"id": pin, "priority": 3}))))
 route("POST /v1/bulk/delete", of_pin(lambda pin, cid: Call(f"{pin} {cid}", raw=ndjson({"id": pin}))))
 route("POST /v1/add", upload)
 route("POST /v1/follows", lambda t: Call(f"{FOLLOWED} every 10m keep 1", body={"name": FOLLOWED}))

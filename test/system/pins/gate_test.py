@@ -115,6 +115,9 @@ path("POST /v1/pins/{id}/replace", "replace")(
     lambda c: c.v1("POST", f"/v1/pins/{c.id}/replace", {"cid": c.new, "name": "n"}))
 path("POST /v1/pins/{id}/retry", "retry", True)(lambda c: c.v1("POST", f"/v1/pins/{c.id}/retry"))
 path("POST /v1/bulk/create", "create")(lambda c: c.bulk("/v1/bulk/create", {"cid": c.new, "name": "n"}))
+path("POST /v1/bulk/create", "create")(lambda c: c.bulk("/v1/bulk/create?reuse=true", {"cid": c.new, "name": "n"}))
+path("POST /v1/bulk/update", "revise")(lambda c: c.bulk("/v1/bulk/update", {"id": c.id, "name": "n2"}))
+path("POST /v1/bulk/update", "shorten")(lambda c: c.bulk("/v1/bulk/update", {"id": c.id, "ttl": "30d"}))
 path("POST /v1/bulk/delete", "remove")(lambda c: c.bulk("/v1/bulk/delete", {"id": c.id}))
 path("POST /v1/add", "create")(lambda c: c.v1("POST", "/v1/add?name=n&cid-version=1", raw=form(c.data), headers=FORM))
 path("POST /v1/add", "replace")(

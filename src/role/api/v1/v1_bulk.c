@@ -3,13 +3,15 @@
 #include "base/log.h"
 #include "role/api/kept_copies.h"
 #include "role/api/pin_reply.h"
+#include "role/api/settings.h"
 #include "role/api/v1/v1_deny.h"
 #include "service/deny.h"
+#include "service/pins/pin_reuse.h"
 
 #define LINE_MAX   (64 * 1024)
 #define PAUSES_MAX (PACE_DELAY_MAX_US / US_PER_MS / HTTP_CONSUME_PAUSE_MS) /* in a row */
 
-enum bulk_op { BULK_CREATE, BULK_DELETE, BULK_DENY };
+enum bulk_op { BULK_CREATE, BULK_UPDATE, BULK_DELETE, BULK_DENY };
 
 struct bulk {
 	struct call *c;
@@ -21,6 +23,8 @@ struct bulk {
 	bool overlong;         /* skipping to the end of a line that is too long */
 	bool ended;            /* the whole body has arrived */
 	enum bulk_op op;
+	bool reuses;                   /* a line that equals a live pin creates none */
+	bool may_read;                 /* the caller may see such a pin */
 	unsigned pauses;               /* since the last chunk */
 	uint64_t denied, newly_denied; /* entries written, for the log */
 };
@@ -34,6 +38,7 @@ struct bulk_item {
 	struct deny deny;
 	struct pin_ask ask;
 	struct pin_target target;
+	struct pin_reuse reuse;
 	struct slice other_version; /* the CID of the target, if the line named its other version */
 };
 
@@ -120,6 +125,14 @@ static bool read_delete(struct bulk *b, const json_t *body, struct bulk_item *it
 	return ulid_parse(f.id, &item->target.id, err) || err_wrap(err, "id");
 }
 
+static bool read_update(struct bulk *b, const json_t *body, struct bulk_item *item, struct err *err)
+{
+	if (!v1_read_pin(body, V1_PIN_PATCH_LINE, b->mem, &item->ask, err))
+		return false;
+	return ulid_parse(json_slice(json_object_get(body, "id")), &item->target.id, err) ||
+	       err_wrap(err, "id");
+}
+
 static void read_line(struct bulk *b, struct slice text, struct bulk_item *item)
 {
 	static const struct json_limits limits = { .max_depth = 8 };
@@ -131,9 +144,11 @@ static void read_line(struct bulk *b, struct slice text, struct bulk_item *item)
 		ok = v1_read_deny(b->c, json_root(item->doc), b->mem, &item->deny, &err);
 	else if (ok && b->op == BULK_CREATE)
 		ok = v1_read_pin(json_root(item->doc), V1_PIN_LINE, b->mem, &item->ask, &err);
+	else if (ok && b->op == BULK_UPDATE)
+		ok = read_update(b, json_root(item->doc), item, &err);
 	else if (ok)
 		ok = read_delete(b, json_root(item->doc), item, &err);
-	item->key = b->op == BULK_CREATE ? item->ask.key : item->target.key;
+	item->key = b->op == BULK_DELETE ? item->target.key : item->ask.key;
 	if (ok && item->key.ptr && item->key.len == 0)
 		ok = err_set(&err, ERR_INVALID,
 			     "the line's idempotency key is empty; omit the field 'key' or give it "
@@ -179,6 +194,9 @@ static void write_error(const struct bulk_item *item, enum api_error error, cons
 static void write_result(const struct bulk *b, const struct bulk_item *item,
 			 const struct pins_result *result, struct buf *out)
 {
+	static const unsigned statuses[] = {
+		[BULK_CREATE] = 202, [BULK_UPDATE] = 200, [BULK_DELETE] = 204, [BULK_DENY] = 201
+	};
 	struct json_writer w = json_writer(out);
 	struct pin_extra extra = { .published = b->c->api->published };
 
@@ -186,11 +204,15 @@ static void write_result(const struct bulk *b, const struct bulk_item *item,
 		write_error(item, api_error_outcome(result->outcome), result->why, out);
 		return;
 	}
-	begin_result(&w, item, b->op == BULK_CREATE ? 202 : b->op == BULK_DENY ? 201 : 204);
+	begin_result(&w, item, item->reuse.existed ? 200 : statuses[b->op]);
+	if (item->reuse.extended)
+		json_key_bool(&w, "extended", true);
+	if (item->reuse.retried)
+		json_key_bool(&w, "retried", true);
 	if (result->replayed && result->body.len > 0) {
 		json_key(&w, "pin");
 		json_raw(&w, result->body);
-	} else if (result->pin) {
+	} else if (result->pin && (b->may_read || !item->reuse.existed)) {
 		json_key(&w, "pin");
 		v1_write_pin(&w, result->pin, &extra);
 	}
@@ -276,6 +298,7 @@ static bool run_verb(struct bulk *b, struct bulk_item *const *sound, size_t n,
 	struct pins *pins = b->c->api->options.pins;
 	struct pin_target *targets = arena_new_array(b->mem, struct pin_target, n);
 	struct pin_ask *asks = arena_new_array(b->mem, struct pin_ask, n);
+	struct pin_reuse *reuses = arena_new_array(b->mem, struct pin_reuse, n);
 	struct err err = { 0 };
 	uint64_t mark = 0;
 	bool ok;
@@ -286,10 +309,18 @@ static bool run_verb(struct bulk *b, struct bulk_item *const *sound, size_t n,
 	}
 	if (b->op == BULK_DENY)
 		ok = deny_all(b, sound, n, results, &mark, &err);
+	else if (b->op == BULK_UPDATE)
+		ok = pins_revise_all(pins, &b->call, targets, asks, n, b->mem, results, &mark,
+				     &err);
+	else if (b->reuses)
+		ok = pins_create_or_reuse(pins, &b->call, asks, n, b->mem, results, reuses, &mark,
+					  &err);
 	else if (b->op == BULK_CREATE)
 		ok = pins_create(pins, &b->call, asks, n, b->mem, results, &mark, &err);
 	else
 		ok = pins_remove(pins, &b->call, targets, n, b->mem, results, &mark, &err);
+	for (size_t i = 0; i < n; i++)
+		sound[i]->reuse = reuses[i];
 	*error = ok ? API_UNKNOWN : api_error_fault(err.code);
 	/* A line is told only what is durable; other requests share the wait. */
 	ok = ok && store_sync(b->c->api->options.store, mark, &err);
@@ -366,10 +397,16 @@ static bool blank(struct slice line)
 	return true;
 }
 
-static bool key_is_in(const struct bulk_batch *batch, struct slice key)
+/* True if the line has the key of one in the batch, or updates the same pin. */
+static bool repeats_line(const struct bulk *b, const struct bulk_batch *batch,
+			 const struct bulk_item *item)
 {
-	for (size_t i = 0; i < batch->n && key.len > 0; i++) {
-		if (slice_eq(batch->items[i].key, key))
+	for (size_t i = 0; i < batch->n && item->key.len > 0; i++) {
+		if (slice_eq(batch->items[i].key, item->key))
+			return true;
+	}
+	for (size_t i = 0; i < batch->n && b->op == BULK_UPDATE && !item->why; i++) {
+		if (ulid_cmp(&batch->items[i].target.id, &item->target.id) == 0)
 			return true;
 	}
 	return false;
@@ -387,7 +424,7 @@ static void take_line(struct bulk *b, struct bulk_batch *batch, struct slice lin
 		item->why = "the line is too long; at most 65536 bytes are allowed";
 	} else {
 		read_line(b, line, item);
-		if (key_is_in(batch, item->key)) { /* it repeats a line that must be done first */
+		if (repeats_line(b, batch, item)) { /* the earlier line must be done first */
 			json_doc_free(item->doc);
 			run_batch(b, batch, out);
 			item = &batch->items[0];
@@ -491,14 +528,17 @@ static void close_bulk(void *arg)
 	buf_free(&b->rest);
 }
 
-static bool reply_bulk(struct call *c, enum bulk_op op)
+static bool reply_bulk(struct call *c, struct bulk options)
 {
 	static const struct http_consume_ops ops = { .chunk = chunk,
 						     .close = close_bulk,
 						     .pauses = pauses };
 	struct bulk *b = arena_new_of(c->mem, struct bulk);
 
-	*b = (struct bulk){ .c = c, .span = span_current(), .call = call_pins(c), .op = op };
+	*b = options;
+	b->c = c;
+	b->span = span_current();
+	b->call = call_pins(c);
 	b->call.encode = encode;
 	b->call.encode_ctx = c;
 	c->res->status = 200;
@@ -507,17 +547,28 @@ static bool reply_bulk(struct call *c, enum bulk_op op)
 	return true;
 }
 
-bool v1_bulk_create(struct call *c, struct err *err UNUSED)
+bool v1_bulk_create(struct call *c, struct err *err)
 {
-	return reply_bulk(c, BULK_CREATE);
+	struct bulk options = { .op = BULK_CREATE };
+
+	if (!v1_read_flag(c, "reuse", &options.reuses))
+		return true;
+	if (options.reuses && !call_may(c, ACTION_PINS_READ, c->owner, &options.may_read, err))
+		return false;
+	return reply_bulk(c, options);
+}
+
+bool v1_bulk_update(struct call *c, struct err *err UNUSED)
+{
+	return reply_bulk(c, (struct bulk){ .op = BULK_UPDATE });
 }
 
 bool v1_bulk_delete(struct call *c, struct err *err UNUSED)
 {
-	return reply_bulk(c, BULK_DELETE);
+	return reply_bulk(c, (struct bulk){ .op = BULK_DELETE });
 }
 
 bool v1_bulk_deny(struct call *c, struct err *err UNUSED)
 {
-	return reply_bulk(c, BULK_DENY);
+	return reply_bulk(c, (struct bulk){ .op = BULK_DENY });
 }

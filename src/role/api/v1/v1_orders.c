@@ -1,6 +1,7 @@
 /* v1_orders.c -- what an operator orders: a rebalance, a collection on a node. */
 #include "nodes/sharers.h"
 #include "role/api/call.h"
+#include "role/api/settings.h"
 #include "role/api/v1/v1_peer_find.h"
 #include "service/bindings.h"
 

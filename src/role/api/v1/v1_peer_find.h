@@ -46,6 +46,3 @@ static inline const char *v1_drift_op_name(bool desired)
 
 /* As v1_peer_find(), and also a peer that was removed. */
 bool v1_peer_find_any(struct call *c, struct peer_row **out, struct err *err) MUST_CHECK;
-
-/* A query parameter that is true or false, and false if it is absent.  False: replied to. */
-bool v1_read_flag(struct call *c, const char *name, bool *out);

@@ -261,23 +261,6 @@ static bool reply_peer(struct call *c, const struct peer_row *row, unsigned stat
 	return reply_json(c, status);
 }
 
-/* False: the request was answered with an error. */
-bool v1_read_flag(struct call *c, const char *name, bool *out)
-{
-	struct slice text;
-	struct err why;
-
-	if (!query_one(c->req->query, name, c->mem, &text, &why))
-		return reply_error(c, API_INVALID, why.text), false;
-	if (text.ptr && !slice_eq_str(text, "true") && !slice_eq_str(text, "false"))
-		return reply_error(c, API_INVALID,
-				   arena_printf(c->mem, "the parameter '%s' must be true or false.",
-						name)),
-		       false;
-	*out = slice_eq_str(text, "true");
-	return true;
-}
-
 /* Only admins get the counts, which cover all owners. */
 static bool read_copies_flag(struct call *c, bool *count)
 {
