@@ -1,6 +1,9 @@
 #include "interop/flag_names.h"
 
+#include <string.h>
+
 #include "base/attr.h"
+#include "model/origin_url.h"
 #include "json/json_reader.h"
 
 json_t *flag_number(struct slice text)
@@ -37,6 +40,23 @@ static json_t *as_list(json_t *value)
 	return json_is_string(value) ? json_pack("[O]", value) : json_incref(value);
 }
 
+void flag_separate_urls(json_t *pin)
+{
+	json_auto_t *urls = json_array();
+	json_t *origins = json_object_get(pin, "origins");
+
+	if (json_object_get(pin, ORIGIN_URLS))
+		return;
+	for (size_t i = json_array_size(origins); i-- > 0;) {
+		if (!origin_is_url(json_slice(json_array_get(origins, i))))
+			continue;
+		json_array_insert(urls, 0, json_array_get(origins, i));
+		json_array_remove(origins, i);
+	}
+	if (json_array_size(urls) > 0)
+		json_object_set(pin, ORIGIN_URLS, urls);
+}
+
 void flag_names_convert(json_t *pin)
 {
 	static const struct {
@@ -46,6 +66,8 @@ void flag_names_convert(json_t *pin)
 		{ .flag = "copies", .member = "replicas", .convert = as_copies },
 		{ .flag = "tag", .member = "tags", .convert = as_list },
 		{ .flag = "zone", .member = "zones", .convert = as_list },
+		{ .flag = "origin", .member = "origins", .convert = as_list },
+		{ .flag = "node", .member = "allocations", .convert = as_list },
 		{ .flag = "node-tag", .member = "peer_tags", .convert = as_list },
 		{ .flag = "node_tag", .member = "peer_tags", .convert = as_list },
 	};
@@ -57,5 +79,7 @@ void flag_names_convert(json_t *pin)
 			continue;
 		json_object_set_new(pin, names[i].member, names[i].convert(value));
 		json_object_del(pin, names[i].flag);
+		if (strcmp(names[i].flag, "origin") == 0)
+			flag_separate_urls(pin);
 	}
 }

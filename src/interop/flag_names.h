@@ -9,6 +9,9 @@
  * stays as it is, for the reader to refuse. */
 void flag_names_convert(json_t *pin);
 
+/* --origin takes multiaddrs and URLs alike.  This moves the URLs in `origins` to their own member, unless that exists. */
+void flag_separate_urls(json_t *pin);
+
 /* A number if the text is one, else that text for the reader to refuse. */
 json_t *flag_number(struct slice text);
 

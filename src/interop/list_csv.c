@@ -73,6 +73,9 @@ static const struct list_column known[] = {
 	{ "peertags", "peer_tags", CELL_LIST, ADD },
 	{ "nodetags", "peer_tags", CELL_LIST, ADD },
 	{ "nodetag", "peer_tags", CELL_LIST, ADD },
+	{ "origins", "origins", CELL_LIST, ADD },
+	{ "origin", "origins", CELL_LIST, ADD },
+	{ "node", "allocations", CELL_LIST, ADD },
 	{ "ttl", "ttl", CELL_TEXT, ADD },
 	{ "expires", "expires", CELL_EXPIRY, ADD },
 	{ "expiresat", "expires", CELL_EXPIRY, ADD },
@@ -345,6 +348,7 @@ static void read_row(struct list_reader *r, const struct list_row *row)
 			json_object_set_new(fields, column->field,
 					    value_of(r, column->kind, row->cells[i]));
 	}
+	flag_separate_urls(fields);
 	note_other_cids(r, row, used, target);
 	if (target.len == 0 || list_is_target(r, id)) {
 		list_emit(r, id, fields);

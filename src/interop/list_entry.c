@@ -168,6 +168,7 @@ static void emit(struct list_reader *r, struct slice target, json_t *fields)
 		json_object_del(fields, name) == 0;
 	if (dropped)
 		list_note(r, "Ignored fields that this command does not use");
+	r->has_fields |= json_object_size(fields) > 0;
 	list_set(fields, field_of(r, ref.cid), ref.cid);
 	r->handler.entry(r->handler.ctx, r->line, fields);
 }

@@ -159,6 +159,7 @@ static void read_value(struct list_reader *r, json_t *value)
 		json_object_foreach(keys, cid, pin) read_kubo(r, slice_str(cid), pin);
 	} else if (json_is_array(page)) {
 		json_array_foreach(page, i, pin) read_pin(r, pin, foreign);
+		r->lacks_pages |= more;
 		if (more)
 			list_note(r, "Read one page of a longer listing");
 	} else {

@@ -55,9 +55,12 @@ struct list_reader {
 	uint64_t line;       /* of the entry being read */
 	struct json_elements array;
 	struct json_scan object;
-	bool started; /* an entry or a header was read */
-	bool aligned; /* the header was that of `pinfold pin ls` */
-	bool pin_ls;  /* an earlier line had a form that only `ipfs pin ls` prints */
+	bool started;        /* an entry or a header was read */
+	bool aligned;        /* the header was that of `pinfold pin ls` */
+	bool pin_ls;         /* an earlier line had a form that only `ipfs pin ls` prints */
+	bool has_fields;     /* an entry had more than a CID */
+	bool lacks_line_end; /* the input has ended with an entry that is not JSON, and no line end */
+	bool lacks_pages;    /* of a listing */
 	struct list_held held[LIST_PREAMBLE_MAX];
 	size_t n_held;
 	struct list_table table;

@@ -39,6 +39,16 @@ size_t list_reader_notes(const struct list_reader *reader, const struct list_not
 	return reader->n_notes;
 }
 
+bool list_reader_may_be_cut(const struct list_reader *reader)
+{
+	return reader->lacks_line_end && (reader->has_fields || reader->table.n_columns > 1);
+}
+
+bool list_reader_lacks_pages(const struct list_reader *reader)
+{
+	return reader->lacks_pages;
+}
+
 /* ---- lines above the first entry ---- */
 
 void list_reader_flush(struct list_reader *reader)
@@ -225,6 +235,8 @@ static enum step step(struct list_reader *r, struct slice *rest, bool end, struc
 		return step_object(r, rest, end);
 	if (line.len > LIST_LINE_MAX && !starts_listing(line))
 		return STEP_NEEDS_MORE; /* refused by check_rest() */
+	r->lacks_line_end = line.len == rest->len && !is_filler(r, text_trim(line)) &&
+			    (r->table.open || !slice_starts_with(text_trim(line), "{"));
 	*rest = after;
 	r->lines_read++;
 	return read_line(r, line, err) ? STEP_READ : STEP_FAILED;

@@ -50,6 +50,12 @@ void list_reader_flush(struct list_reader *reader);
 /* The notes so far; returns their number. */
 size_t list_reader_notes(const struct list_reader *reader, const struct list_note **out);
 
+/* True if the input has ended with an entry whose name or settings may be cut off, because no line end follows it. */
+bool list_reader_may_be_cut(const struct list_reader *reader);
+
+/* True if the input had a page of a listing that has further pages. */
+bool list_reader_lacks_pages(const struct list_reader *reader);
+
 enum list_kind {
 	LIST_KIND_UNKNOWN, /* more text is needed */
 	LIST_KIND_EXPORT,  /* pins of import_pin.h, which have more fields than this reader keeps */

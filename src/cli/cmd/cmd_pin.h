@@ -6,11 +6,13 @@
 #include "cli/command.h"
 #include "cli/table.h"
 
+#define PIN_CREATE_OR_REUSE "/v1/bulk/create?reuse=true"
+
 /* Adds the pin options that were given to `body`, a PinCreate or PinPatch. */
 enum exit_code pin_body(const struct invocation *in, json_t *body);
 
-/* Moves the URLs among the origins of a request to their own member. */
-void pin_separate_urls(json_t *body);
+/* Adds the options to an entry of a list.  Its own expiry or gateway setting, in either spelling, overrides them. */
+void pin_add_defaults(json_t *entry, const json_t *defaults);
 
 /* Calls `method` on each argument and prints the pin that comes back. */
 enum exit_code pin_call_each(struct invocation *in, const char *method, const char *behind,

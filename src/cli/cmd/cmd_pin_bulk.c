@@ -20,7 +20,6 @@
 #include "cli/progress.h"
 #include "cli/table.h"
 #include "interop/list_reader.h"
-#include "model/pin_settings.h"
 #include "json/json_writer.h"
 
 #define READ_SIZE (64 << 10)
@@ -32,7 +31,7 @@ static const struct bulk_words {
 	const char *path;
 	const char *items, *noun, *done, *list, *listed; /* for messages */
 } words[] = {
-	[LIST_PIN_ADD] = { "/v1/bulk/create", "CIDs", "pin", "accepted", "pin ls", "made" },
+	[LIST_PIN_ADD] = { PIN_CREATE_OR_REUSE, "CIDs", "pin", "accepted", "pin ls", "made" },
 	[LIST_PIN_RM] = { "/v1/bulk/delete", "IDs or CIDs", "pin", "removed", "pin ls",
 			  "not removed" },
 	[LIST_DENY] = { "/v1/bulk/deny", "CIDs or rules", "entry|entries", "denied", "deny ls",
@@ -44,17 +43,18 @@ struct bulk {
 	enum list_use use;
 	const json_t *defaults; /* from the options, for every entry */
 	struct list_reader *reader;
-	struct pin_watch *watch;          /* of the pins that are created; NULL: none are */
-	struct buf out;                   /* lines to send */
-	struct buf sent;                  /* all that was sent, while `can_repeat` */
-	struct buf sources;               /* for each unanswered line, its uint64_t line in stdin */
-	size_t answered;                  /* bytes at the front of `sources` that are used up */
-	struct buf answer;                /* received, not yet a whole line */
-	struct buf refusal;               /* the body of an answer other than 2xx */
-	uint64_t lines, done, bad;        /* lines that get an answer, and what it was */
-	int64_t moved_us;                 /* mono; when bytes last went either way */
-	int64_t read_us;                  /* mono; when stdin was last read */
-	uint64_t read_bytes, total_bytes; /* total 0: nobody knows */
+	struct pin_watch *watch;   /* of the pins that are created; NULL: none are */
+	struct buf out;            /* lines to send */
+	struct buf sent;           /* all that was sent, while `can_repeat` */
+	struct buf sources;        /* for each unanswered line, its uint64_t line in stdin */
+	size_t answered;           /* bytes at the front of `sources` that are used up */
+	struct buf answer;         /* received, not yet a whole line */
+	struct buf refusal;        /* the body of an answer other than 2xx */
+	uint64_t lines, done, bad; /* lines that get an answer, and what it was */
+	uint64_t reused, extended, retried; /* of those that are done */
+	int64_t moved_us;                   /* mono; when bytes last went either way */
+	int64_t read_us;                    /* mono; when stdin was last read */
+	uint64_t read_bytes, total_bytes;   /* total 0: nobody knows */
 	bool eof, paused, interrupted;
 	bool can_repeat;    /* no line has been answered or dropped */
 	const char *broken; /* why reading ended early */
@@ -88,28 +88,13 @@ static void on_refused(void *ctx, uint64_t line, const char *why)
 	take_result(b, result);
 }
 
-/* A line's own expiry or gateway setting, in either spelling, overrides that of the options. */
-static void add_defaults(json_t *entry, const json_t *defaults)
-{
-	bool ttl = json_object_get(entry, "ttl"), expires = json_object_get(entry, "expires");
-	const bool has_gateway = json_object_get(entry, "gateway");
-	const bool has_gateway_in_meta =
-		json_object_get(json_object_get(entry, "meta"), PIN_META_GATEWAY);
-
-	json_object_update_missing(entry, (json_t *)defaults);
-	if (has_gateway_in_meta && !has_gateway)
-		json_object_del(entry, "gateway");
-	if (ttl != expires)
-		json_object_del(entry, ttl ? "expires" : "ttl");
-}
-
 static void on_entry(void *ctx, uint64_t line, json_t *entry)
 {
 	struct bulk *b = ctx;
 	char *text;
 
 	if (b->defaults)
-		add_defaults(entry, b->defaults);
+		pin_add_defaults(entry, b->defaults);
 	b->lines++;
 	b->moved_us = mono_us();
 	text = json_dumps(entry, JSON_COMPACT);
@@ -178,6 +163,9 @@ static void take_result(struct bulk *b, const json_t *result)
 	client_count_copies(&b->client, result);
 	b->done += status / 100 == 2;
 	b->bad += status / 100 != 2;
+	b->reused += b->use == LIST_PIN_ADD && status == 200;
+	b->extended += json_is_true(json_object_get(result, "extended"));
+	b->retried += json_is_true(json_object_get(result, "retried"));
 	if (status == NO_SPACE && !b->broken) {
 		b->broken = "the server's disk is full; no further lines were sent";
 		b->eof = true;
@@ -404,18 +392,36 @@ static enum exit_code run(struct bulk *b)
 	return code;
 }
 
+static void print_reused(const struct bulk *b)
+{
+	if (b->reused == 0)
+		return;
+	fprintf(stderr, "note: Added nothing for %s that had a pin already",
+		counted(b->reused, "entry|entries").text);
+	if (b->extended > 0)
+		fprintf(stderr, "; %" PRIu64 " extended", b->extended);
+	if (b->retried > 0)
+		fprintf(stderr, "; %" PRIu64 " retried", b->retried);
+	fputs(".\n", stderr);
+}
+
 static void print_summary(const struct bulk *b, enum exit_code code)
 {
 	const struct bulk_words *say = &words[b->use];
 
 	print_list_notes(b->reader, b->client.in->mem);
+	print_reused(b);
 	client_report_copies(&b->client);
 	deny_hits_report(&b->hits);
 	if (b->done + b->bad > 0 || (code == EXIT_DONE && !b->broken) || b->interrupted)
 		fprintf(stderr, "%s%s %s, %" PRIu64 " refused in %.1f s\n",
 			b->interrupted ? "interrupted: " : "", counted(b->done, say->noun).text,
 			say->done, b->bad, progress_seconds(&b->progress));
-	if (b->broken && b->done > 0)
+	if (b->broken && b->done > 0 && b->use == LIST_PIN_ADD)
+		fputs("Those entries have taken effect, and are not added twice if you send the "
+		      "list again.\n",
+		      stderr);
+	else if (b->broken && b->done > 0)
 		fputs("Those entries have taken effect. Leave them out when you send the list "
 		      "again.\n",
 		      stderr);

@@ -7,6 +7,7 @@
 #include "cli/commands.h"
 #include "cli/outcome.h"
 #include "cli/table.h"
+#include "interop/flag_names.h"
 #include "model/origin_url.h"
 #include "model/pin.h"
 
@@ -42,7 +43,7 @@ static enum exit_code add_origins(struct client *client, const char *what)
 				text_cleaned(json_is_string(old) ? json_string_value(old) : "one",
 					     client->in->mem));
 	}
-	pin_separate_urls(body);
+	flag_separate_urls(body);
 	return client_call(client, "PATCH", path, body, NULL);
 }
 

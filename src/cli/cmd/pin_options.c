@@ -3,10 +3,9 @@
 
 #include "cli/ask.h"
 #include "cli/cmd/cmd_pin.h"
-#include "model/origin_url.h"
+#include "interop/flag_names.h"
 #include "model/pin.h"
 #include "model/pin_settings.h"
-#include "json/json_reader.h"
 
 static const struct ask_member other_members[] = {
 	{ .option = "ttl", .name = "ttl", .kind = ASK_TEXT },
@@ -32,19 +31,18 @@ static struct ask_member member_of(const struct pin_setting *s)
 	return (struct ask_member){ .option = flag_of(s), .name = s->name, .kind = kinds[s->kind] };
 }
 
-void pin_separate_urls(json_t *body)
+void pin_add_defaults(json_t *entry, const json_t *defaults)
 {
-	json_auto_t *urls = json_array();
-	json_t *origins = json_object_get(body, "origins");
+	bool ttl = json_object_get(entry, "ttl"), expires = json_object_get(entry, "expires");
+	const bool has_gateway = json_object_get(entry, "gateway");
+	const bool has_gateway_in_meta =
+		json_object_get(json_object_get(entry, "meta"), PIN_META_GATEWAY);
 
-	for (size_t i = json_array_size(origins); i-- > 0;) {
-		if (!origin_is_url(json_slice(json_array_get(origins, i))))
-			continue;
-		json_array_insert(urls, 0, json_array_get(origins, i));
-		json_array_remove(origins, i);
-	}
-	if (json_array_size(urls) > 0)
-		json_object_set(body, ORIGIN_URLS, urls);
+	json_object_update_missing(entry, (json_t *)defaults);
+	if (has_gateway_in_meta && !has_gateway)
+		json_object_del(entry, "gateway");
+	if (ttl != expires)
+		json_object_del(entry, ttl ? "expires" : "ttl");
 }
 
 enum exit_code pin_body(const struct invocation *in, json_t *body)
@@ -56,6 +54,6 @@ enum exit_code pin_body(const struct invocation *in, json_t *body)
 		if (code)
 			return code;
 	}
-	pin_separate_urls(body);
+	flag_separate_urls(body);
 	return ask_build(in, other_members, ARRAY_LEN(other_members), body);
 }
