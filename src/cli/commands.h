@@ -22,6 +22,7 @@ enum exit_code cmd_pin_verify(struct invocation *in);
 
 /* cmd_pin_refs.c */
 enum exit_code cmd_pin_refs(struct invocation *in);
+enum exit_code cmd_pin_sync(struct invocation *in);
 enum exit_code cmd_pin_replicate(struct invocation *in);
 
 /* cmd_access.c */

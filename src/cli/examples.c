@@ -22,6 +22,8 @@ static const struct {
 	{ "pin add", "pinfold pin add - --ttl 30d < cids.txt" },
 	{ "pin ls", "pinfold pin ls --status failed" },
 	{ "pin ls", "pinfold pin ls --tag prod --all --json" },
+	{ "pin sync", "pinfold pin sync pins.csv --tag git --dry-run" },
+	{ "pin sync", "pinfold pin sync pins.csv --tag git --copies 3 --yes" },
 	{ "pin get", "pinfold pin get bafybei..." },
 	{ "pin wait", "pinfold pin wait bafybei... --timeout 10m" },
 	{ "pin update", "pinfold pin update bafybei... --ttl 90d --copies 3" },

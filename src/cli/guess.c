@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "config/nearest.h"
+#include "base/nearest.h"
 
 const struct command *command_named(const char *words)
 {

@@ -79,6 +79,7 @@ cli = declare_dependency(
     'cmd/cmd_pin_ls.c',
     'cmd/cmd_pin_refs.c',
     'cmd/cmd_pin_rm.c',
+    'cmd/cmd_pin_sync.c',
     'cmd/cmd_pin_update.c',
     'cmd/cmd_pin_wait.c',
     'cmd/peer_dependents.c',
@@ -148,11 +149,18 @@ cli = declare_dependency(
     'server_protocol.c',
     'service_manager.c',
     'site_files_note.c',
+    'sync/entry_index.c',
+    'sync/json_lines.c',
+    'sync/sync_apply.c',
+    'sync/sync_list.c',
+    'sync/sync_plan.c',
+    'sync/sync_rules.c',
     'table.c',
     include_directories: inc, dependencies: cli_needs),
   include_directories: inc, dependencies: cli_needs)
 
-foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values', 'server_protocol', 'table', 'upload_retry', 'word_wrap', 'load/histogram']
+foreach t : ['client_open', 'command', 'guess', 'ignore_rules', 'printed_values', 'server_protocol', 'table', 'upload_retry', 'word_wrap', 'load/histogram',
+  'sync/entry_index', 'sync/sync_rules']
   test('cli/' + t, executable(t.underscorify() + '_test', t + '_test.c',
     dependencies: [cli, cmocka]), suite: 'unit')
 endforeach

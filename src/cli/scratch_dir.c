@@ -67,6 +67,22 @@ void scratch_dir_remove(const struct scratch_dir *dir)
 		(void)waitpid(dir->cleaner, NULL, 0);
 }
 
+bool scratch_file_open(struct arena *mem, FILE **out, struct err *err)
+{
+	char *path = arena_printf(mem, "%s/pinfold-XXXXXX", parent());
+	const int fd = mkostemp(path, O_CLOEXEC);
+
+	*out = fd >= 0 && unlink(path) == 0 ? fdopen(fd, "w+") : NULL;
+	if (*out)
+		return true;
+	err_set(err, ERR_INVALID,
+		"cannot create a temporary file in %s: %s; set TMPDIR to a writable directory",
+		parent(), strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	return false;
+}
+
 bool scratch_dir_explain(struct err *err)
 {
 	return err->code == ERR_NO_SPACE &&

@@ -139,6 +139,15 @@ class Pins(WithFakeNode):
         yield Run(["-", "--wait"], stdin=self.cid())
         self.assertEqual(self.pins(), [self.cid()])
 
+    @case("pin sync")
+    def pin_sync(self):
+        for name in "abc":
+            self.pin(name, "--tag", "t")
+        rows = [(self.cid("a"), "a"), (self.cid("b2"), "b"), (self.cid("d"), "d")]
+        text = "".join(f"{cid},{name}\n" for cid, name in rows)
+        yield Run(["-", "--tag", "t", "--priority", "1", "--yes"], stdin=text)
+        self.assertEqual((self.pins(), self.pins("priority")), (sorted(cid for cid, _ in rows), [1, 1, 1]))
+
     @case("pin update")
     def pin_update(self):
         self.pin()

@@ -6,6 +6,7 @@ system_tests += {
   'deliveries': {'run': [files('deliveries_test.py'), 'Limits', 'Gateways', 'Turns', 'Damage', 'ThroughWorker'],
     'suites': ['once', 'more']},
   'gate': {'run': [files('gate_test.py')]},
+  'lists_again': {'run': [files('lists_again_test.py'), 'Add', 'Sync']},
   'origins': {'run': [files('origins_test.py'), 'Replies', 'Lists'], 'suites': ['once']},
   'origins_large': {'run': [files('origins_test.py'), 'LargeFile'], 'suites': ['once', 'full']},
   'origins_neighbours': {'run': [files('origins_test.py'), 'Neighbours'], 'suites': ['once', 'more']},
