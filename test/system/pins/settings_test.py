@@ -6,8 +6,11 @@ concurrent changes.
 """
 
 import base64
+import csv
+import io
 import json
 import os
+import pathlib
 import subprocess
 import urllib.parse
 
@@ -44,12 +47,16 @@ def texts(name, value):
     return value if isinstance(value, list) else [str(value)]
 
 
+def flag_of(name):
+    return OPTIONS[name].replace("replicas", "copies").replace("peer_", "node_").replace("_", "-")
+
+
 def flags(settings):
     return [
         word
         for name, value in settings.items()
         for text in texts(name, value)
-        for word in ("--" + OPTIONS[name].replace("peer_", "node_").replace("_", "-"), text)
+        for word in ("--" + flag_of(name), text)
     ]
 
 
@@ -119,11 +126,27 @@ class Writers(Base):
         reply = servers.ask(port, "POST", target, None, {"Authorization": f"Bearer {self.p.key}"})
         self.assertEqual(reply.status, 200, reply.body)
 
+    def bulk(self, operation, line):
+        [result] = self.p.ask("POST", f"/v1/bulk/{operation}", raw=json.dumps(line)).lines
+        return result["pin"]
+
+    def sync(self, entry, tag=FIRST["tags"][0]):
+        """Syncs a list of one entry, after removing the earlier pins that have the tag."""
+        for pin in self.v1("GET", "/v1/pins", tag=tag, limit=1000)["pins"]:
+            if pin["cid"] != entry["cid"]:
+                self.p.unpin(pin["id"])
+        return self.cli_json("pin", "sync", "-", "--tag", tag, stdin=json.dumps(entry))
+
     def test_each_way_to_create_a_pin_stores_every_setting(self):
         self.expect(self.make(), FIRST)
         self.expect(self.cli_json("pin", "add", self.new_block(), *flags(FIRST)), FIRST)
         cid = self.new_block()
         self.p.cli("pin", "add", "-", stdin=json.dumps({"cid": cid, **FIRST}))
+        self.expect(self.only_pin(cid), FIRST)
+        self.expect(self.bulk("create", {"cid": self.new_block(), **FIRST}), FIRST)
+        self.expect(self.sync({"cid": self.new_block(), **FIRST})["pin"], FIRST)
+        cid = self.new_block()
+        Grpc(self.p.port).start("pinfold.v1.Pins/Create", {"cid": cid, **FIRST}, self.p.key)
         self.expect(self.only_pin(cid), FIRST)
         of_upload = without(FIRST, "origins")
         self.expect(self.cli_json("add", self.new_file(), *flags(of_upload)), of_upload)
@@ -136,15 +159,35 @@ class Writers(Base):
         self.expect(self.only_pin(listed["cid"]), FIRST)
 
     def test_a_table_has_a_column_for_each_setting(self):
-        settings, cid = without(FIRST, "meta", "origins", "gateway"), self.new_block()
-        cells = {"cid": cid, **{name: ",".join(texts(name, value)) for name, value in settings.items()}}
-        self.p.cli("pin", "add", "-", stdin=",".join(cells) + "\n" + ",".join(cells.values()) + "\n")
-        self.expect(self.only_pin(cid), {**settings, "gateway": "on"})
+        values = [json.dumps(value) if name == "meta" else ",".join(texts(name, value)) for name, value in FIRST.items()]
+        for header in FIRST, map(flag_of, FIRST):
+            cid, table = self.new_block(), io.StringIO()
+            csv.writer(table).writerows([["cid", *header], [cid, *values]])
+            self.p.cli("pin", "add", "-", stdin=table.getvalue())
+            self.expect(self.only_pin(cid), FIRST)
+
+    def test_an_entry_that_differs_in_one_setting_is_not_taken_for_the_pin(self):
+        for name, value in SECOND.items():
+            with self.subTest(setting=name):
+                pin = self.make()
+                self.assertEqual(self.bulk("create?reuse=true", {"cid": pin["cid"], **FIRST})["id"], pin["id"])
+                made = self.bulk("create?reuse=true", {"cid": pin["cid"], **FIRST, name: value})
+                self.assertEqual(made["id"] == pin["id"], name in ("expires", "origins"))
+                self.expect(made, {**FIRST, name: max(value, FIRST[name]) if name == "expires" else value})
+
+    def test_a_sync_changes_one_setting_and_keeps_the_others(self):
+        for name, value in without(SECOND, "name", "tags").items():
+            with self.subTest(setting=name):
+                pin = self.make()
+                entry = {"cid": pin["cid"], "name": FIRST["name"], name: value}
+                self.assertEqual(self.sync(entry)["changes"], [name])
+                self.expect(pin, {**FIRST, name: value})
 
     def test_each_way_to_change_a_setting_keeps_the_others(self):
         grpc = Grpc(self.p.port)
         writers = {
             "PATCH": lambda pin, change: self.v1("PATCH", f"/v1/pins/{pin['id']}", change),
+            "bulk": lambda pin, change: self.bulk("update", {"id": pin["id"], **change}),
             "pin update": lambda pin, change: self.p.cli("pin", "update", pin["id"], *flags(change)),
             "gRPC": lambda pin, change: grpc.start("pinfold.v1.Pins/Update", {"id": pin["id"], **change}, self.p.key),
         }
@@ -355,6 +398,38 @@ class Importers(Base):
         self.expect(listed["cid"], FIRST)
         self.migrate({**listed, "cid": cid_of("migrated")})
         self.expect(cid_of("migrated"), FIRST)
+
+    def test_an_entry_is_imported_as_pin_add_reads_it(self):
+        by_flags = {flag_of(name): value for name, value in FIRST.items()}
+        for write in (lambda pin: self.p.cli("pin", "add", "-", stdin=json.dumps(pin))), self.migrate, self.store_import:
+            for settings in FIRST, by_flags:
+                cid = new_cid()
+                write({"cid": cid, **settings})
+                self.expect(cid, FIRST)
+
+    def test_an_import_that_trims_metadata_keeps_the_opt_out(self):
+        pin = self.cluster_pin(metadata={f"key-{i:03}": "v" * 1017 for i in range(100)}, gateway="off")
+        self.assertIn("metadata entries to fit", self.migrate(pin).stderr)
+        self.expect(pin["cid"], {"gateway": "off"})
+
+    def test_an_import_names_the_gateway_urls_that_it_cannot_keep(self):
+        listed = self.v1("POST", "/v1/pins", {"cid": new_cid(), "origin_urls": ["https://gateway.example"]})
+        for pin in {**listed, "cid": new_cid()}, {"cid": new_cid(), "origin": "https://gateway.example"}:
+            self.assertIn("origin_urls", self.migrate(pin).stderr)
+
+    def test_an_export_and_a_backup_carry_every_setting(self):
+        source = self.serve("source")
+        cid = source.ask("POST", "/v1/pins", {"cid": new_cid(), **FIRST}).json["cid"]
+        backup, export = (str(source.dir.parent / name) for name in ("backup", "export.json"))
+        source.cli("store", "backup", backup)
+        source.stop()
+        source.cli("store", "export", export, "--force", "--data", str(source.dir))
+        self.store_import(json.loads(pathlib.Path(export).read_text()))
+        self.expect(cid, FIRST)
+        self.p.stop()
+        self.p.cli("store", "restore", backup, "--replace", "--data", str(self.p.dir))
+        self.p = self.p.start()
+        self.assertEqual(settings_of(self.v1("GET", "/v1/pins", key=source.key)["pins"][0]), FIRST)
 
     def test_migrating_a_store_again_keeps_edits_of_other_settings(self):
         source = self.serve("source")
