@@ -89,12 +89,33 @@ static const char *take_year_last(struct slice *text, int64_t *us)
 	return make_date(year, first, second, us) ? NULL : BAD_DATE;
 }
 
+/* "31 March 2028", "31-Mar-2028" or "Mar 31, 2028", as spreadsheets write dates in English. */
+static bool take_month_name(struct slice *text, int64_t *us)
+{
+	static const char *const forms[] = { "%d %b %Y", "%d-%b-%Y", "%b %d, %Y", "%b %d %Y" };
+	char start[32];
+
+	(void)snprintf(start, sizeof(start), "%.*s", SLICE_FMT(*text));
+	for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
+		struct tm date = { 0 };
+		const char *end = strptime(start, forms[i], &date);
+		const int year = date.tm_year + TM_YEAR_BASE;
+
+		if (!end || year < 1000) /* two digits do not say which century */
+			continue;
+		if (!make_date(year, date.tm_mon + 1, date.tm_mday, us))
+			return false;
+		*text = SLICE_OF(text->ptr + (end - start), text->len - (size_t)(end - start));
+		return true;
+	}
+	return false;
+}
+
 static const char *take_date(struct slice *text, bool strict, int64_t *us)
 {
-	const bool is_year_last =
-		!strict && text->len > 2 && (!isdigit(text->ptr[1]) || !isdigit(text->ptr[2]));
-
-	return is_year_last ? take_year_last(text, us) : take_year_first(text, strict, us);
+	if (strict || text->len <= 2 || (isdigit(text->ptr[1]) && isdigit(text->ptr[2])))
+		return take_year_first(text, strict, us);
+	return take_month_name(text, us) ? NULL : take_year_last(text, us);
 }
 
 static bool take_fraction(struct slice *text, bool strict, int64_t *us)
