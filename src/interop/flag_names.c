@@ -30,14 +30,17 @@ json_t *flag_copies(struct slice text)
 	return json_pack("{s:o,s:o}", "min", flag_number(min), "max", flag_number(max));
 }
 
-static json_t *as_copies(json_t *value)
-{
-	return json_is_string(value) ? flag_copies(json_slice(value)) : json_incref(value);
-}
-
 static json_t *as_list(json_t *value)
 {
 	return json_is_string(value) ? json_pack("[O]", value) : json_incref(value);
+}
+
+static void convert_text(json_t *pin, const char *member, json_t *(*convert)(struct slice text))
+{
+	const json_t *value = json_object_get(pin, member);
+
+	if (json_is_string(value))
+		json_object_set_new(pin, member, convert(json_slice(value)));
 }
 
 void flag_separate_urls(json_t *pin)
@@ -63,7 +66,7 @@ void flag_names_convert(json_t *pin)
 		const char *flag, *member;
 		json_t *(*convert)(json_t *value);
 	} names[] = {
-		{ .flag = "copies", .member = "replicas", .convert = as_copies },
+		{ .flag = "copies", .member = "replicas", .convert = json_incref },
 		{ .flag = "tag", .member = "tags", .convert = as_list },
 		{ .flag = "zone", .member = "zones", .convert = as_list },
 		{ .flag = "origin", .member = "origins", .convert = as_list },
@@ -82,4 +85,6 @@ void flag_names_convert(json_t *pin)
 		if (strcmp(names[i].flag, "origin") == 0)
 			flag_separate_urls(pin);
 	}
+	convert_text(pin, "replicas", flag_copies);
+	convert_text(pin, "priority", flag_number);
 }

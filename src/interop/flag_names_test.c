@@ -24,6 +24,8 @@ static void flags_become_members_of_the_api(void **state UNUSED)
 		{ .given = "{\"tag\":[\"a\",\"b\"]}", .expected = "{\"tags\":[\"a\",\"b\"]}" },
 		{ .given = "{\"node-tag\":\"ssd\"}", .expected = "{\"peer_tags\":[\"ssd\"]}" },
 		{ .given = "{\"node_tag\":7}", .expected = "{\"peer_tags\":7}" },
+		{ .given = "{\"replicas\":\"2\",\"priority\":\"-5\"}",
+		  .expected = "{\"replicas\":2,\"priority\":-5}" },
 		{ .given = "{\"node\":\"Qm\"}", .expected = "{\"allocations\":[\"Qm\"]}" },
 		{ .given = "{\"origin\":[\"https://a.example\",\"/dns4/b\"]}",
 		  .expected =

@@ -4,10 +4,10 @@
 
 #include "interop/cluster_pin_json.h"
 
+/* The members that only Pinfold has, such as `expires` and `tags`, are never dropped: the pin is refused instead. */
 static const char *const optional[] = { "name",        "metadata",   "meta",      "origins",
 					"allocations", "pin_update", "reference", "timestamp",
-					"created",     "expire_at",  "expires",   "shard_size",
-					"tags",        "priority" };
+					"created",     "expire_at",  "shard_size" };
 
 struct repair {
 	struct arena *mem;

@@ -17,12 +17,18 @@ static bool next_pin(struct pin_file *f, struct slice *rest, bool end, struct sl
 	return cluster_pin_lines_next(&f->lines, rest, end, text);
 }
 
+static bool is_comment(struct slice line)
+{
+	return slice_starts_with(line, "#") || slice_starts_with(line, "// ") ||
+	       slice_starts_with(line, "```");
+}
+
 static bool take_pins(struct pin_file *f, bool end, pin_file_fn *each, void *ctx, struct err *err)
 {
 	struct slice rest = buf_slice(&f->in), text;
 
 	while (next_pin(f, &rest, end, &text))
-		if (!slice_starts_with(text_trim(text), "#") && !each(ctx, text, err))
+		if (!is_comment(text_trim(text)) && !each(ctx, text, err))
 			return false;
 	buf_drop(&f->in, f->in.len - rest.len);
 	if (end && f->array.open)

@@ -407,6 +407,17 @@ class Importers(Base):
                 write({"cid": cid, **settings})
                 self.expect(cid, FIRST)
 
+    def test_an_import_refuses_a_pin_whose_setting_it_cannot_read(self):
+        for name, value in ("expires", "03/04/2050"), ("tags", ["x" * 65]), ("priority", "high"), ("zones", "eu"):
+            pin = {"cid": new_cid(), name: value}
+            self.assertIn("refused", self.migrate(pin, code=1).stderr)
+            self.assertEqual(self.v1("GET", "/v1/pins", cid=pin["cid"])["pins"], [])
+
+    def test_an_import_skips_comments(self):
+        cid = new_cid()
+        self.p.cli("migrate", "-", stdin=f"// saved today\n```json\n{json.dumps({'cid': cid, **FIRST})}\n```\n")
+        self.expect(cid, FIRST)
+
     def test_an_import_that_trims_metadata_keeps_the_opt_out(self):
         pin = self.cluster_pin(metadata={f"key-{i:03}": "v" * 1017 for i in range(100)}, gateway="off")
         self.assertIn("metadata entries to fit", self.migrate(pin).stderr)
