@@ -6,7 +6,7 @@
 enum call_effect {
 	CALL_KEYED, /* a change, under an Idempotency-Key */
 	CALL_READS, /* no change, whatever its method is */
-	CALL_LINES, /* a bulk change, of which each line has a key or removes a pin by its id */
+	CALL_LINES, /* a bulk change, whose lines have no further effect when they are repeated */
 	CALL_ONCE,  /* a change without a key */
 };
 

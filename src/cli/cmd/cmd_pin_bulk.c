@@ -361,10 +361,11 @@ static void take_back(struct bulk *b)
 	b->paused = false;
 }
 
-/* A key for each line would double the writes of an import, so only a refused stream is repeated. */
+/* Only `pin add -` finds its own work done.  The other lists have no keys, so only a refused stream is repeated. */
 static enum exit_code send_stream(struct bulk *b)
 {
-	struct client_tries tries = client_tries_begin(&b->client, CALL_ONCE);
+	struct client_tries tries =
+		client_tries_begin(&b->client, b->use == LIST_PIN_ADD ? CALL_LINES : CALL_ONCE);
 
 	b->can_repeat = true;
 	while (!b->interrupted) {

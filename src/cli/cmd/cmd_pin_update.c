@@ -27,6 +27,7 @@ static enum exit_code add_origins(struct client *client, const char *what)
 	if (code)
 		return code;
 	json_array_extend(origins, json_object_get(body, ORIGIN_URLS));
+	json_object_del(body, ORIGIN_URLS);
 	json_array_extend(earlier, json_object_get(pin, ORIGIN_URLS));
 	json_array_extend(earlier, json_object_get(pin, "origins"));
 	json_array_foreach(earlier, i, old)

@@ -174,7 +174,7 @@ static const struct source {
 	{ "/schema/properties/table", move_table_name },
 	{ "/schema/properties/results/items", row_outcome_name },
 	{ "/properties/wish", wish },
-	{ "/parameters/profile/schema", import_profile },
+	{ "/parameters/addProfile/schema", import_profile },
 	{ "/NodeCheck/properties/result", node_verdict },
 	{ "/verification/properties/state", verification },
 	{ "/collection/properties/state", v1_collection_state_name },
@@ -185,7 +185,7 @@ static const struct source {
 	{ "/Event/properties/type", event_type },
 	{ "/properties/mode", pin_type },
 	{ "/properties/gateway", gateway },
-	{ "/parameters/gateway/schema", gateway },
+	{ "/parameters/addGateway/schema", gateway },
 	{ "/GatewaySettings/properties/default", gateway },
 	{ "/GatewayDefault/properties/default", gateway_default_name },
 	{ "/ForeignPin/properties/type", pin_type },
@@ -303,7 +303,7 @@ static void check_enum(const char *path, const json_t *listed, struct arena *mem
 	else if (strstr(path, "/v1/invoices/") &&
 		 slice_ends_with(slice_str(path), "/format/schema"))
 		check_invoice_formats(listed);
-	else if (slice_ends_with(slice_str(path), "/format/schema"))
+	else if (slice_ends_with(slice_str(path), "/addFormat/schema"))
 		check_upload_formats(listed, mem);
 	else
 		fail_msg("%s has an enum that this test does not compare with the code", path);

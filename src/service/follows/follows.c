@@ -3,6 +3,8 @@
 #include "service/pins/gateway_default.h"
 #include "service/pins/pin_ask.h"
 
+#define NAMES_PAGE 100
+
 static struct doc_name name_of(struct follow_ref ref)
 {
 	return (struct doc_name){ DOCUMENT_FOLLOW, ref.owner, ref.name };
@@ -37,6 +39,28 @@ bool follows_list(const struct documents *docs, struct follow_ref after, size_t 
 	*out = (struct slice_list){ arena_new_array(mem, struct slice, json_object_size(page)), 0 };
 	for (void *it = json_object_iter(page); it; it = json_object_iter_next(page, it))
 		out->at[out->n++] = arena_copy(mem, slice_str(json_object_iter_key(it)));
+	return true;
+}
+
+bool follows_version_pins(const struct documents *docs, struct slice owner, struct map *out,
+			  struct err *err)
+{
+	CLEANUP(arena_free) struct arena *mem = arena_new();
+	struct follow_ref ref = { .owner = owner };
+	struct slice_list names;
+	struct follow *f;
+
+	do {
+		if (!follows_list(docs, ref, NAMES_PAGE, mem, &names, err))
+			return false;
+		for (size_t i = 0; i < names.n; i++) {
+			ref.name = names.at[i];
+			if (!follows_get(docs, ref, mem, &f, err))
+				return false;
+			for (size_t k = 0; f && k < f->n_versions; k++)
+				(void)map_ensure(out, MAP_KEY(f->versions[k].pin), 1);
+		}
+	} while (names.n == NAMES_PAGE);
 	return true;
 }
 

@@ -5,6 +5,7 @@
  */
 #pragma once
 
+#include "base/map.h"
 #include "service/follows/schedule.h"
 
 /* The owner and name of a follow, which point into it. */
@@ -20,6 +21,10 @@ bool follows_get(const struct documents *docs, struct follow_ref ref, struct are
 /* Up to `limit` names that an owner follows, in order, after `after.name`. */
 bool follows_list(const struct documents *docs, struct follow_ref after, size_t limit,
 		  struct arena *mem, struct slice_list *out, struct err *err) MUST_CHECK;
+
+/* Adds the pin id of each version of the owner's follows and sites to the keys of `out`. */
+bool follows_version_pins(const struct documents *docs, struct slice owner, struct map *out,
+			  struct err *err) MUST_CHECK;
 
 /* Sets the state of each version from its pin.  `pins`, which may be NULL, gets the rows. */
 bool follows_read_states(const struct documents *docs, struct follow *f, struct arena *mem,

@@ -2,7 +2,6 @@
 
 #include <assert.h>
 
-#include "base/map.h"
 #include "service/pins/pin_ask.h"
 
 struct item {
@@ -28,6 +27,7 @@ struct reused { /* a live pin, and what the asks that equal it make of it */
 struct round {
 	struct pins *pins;
 	const struct pins_call *call;
+	const struct map *transient;
 	struct arena *mem;
 	struct item **items; /* those that are not done */
 	size_t n;
@@ -61,18 +61,22 @@ static bool equals(const struct pin_ask *ask, const struct request *request, str
 }
 
 /* Of several equal pins, the one that lasts longest.  NULL if there is none. */
-static const struct request *find_equal(const struct pin_ask *ask, const struct cid_view *view,
-					struct arena *mem)
+static const struct request *find_equal(const struct round *r, const struct pin_ask *ask,
+					const struct cid_view *view)
 {
 	const struct request *best = NULL;
 	struct request *requests;
-	const size_t n = requests_fold(view->facts, view->n_facts, mem, &requests);
+	const size_t n = requests_fold(view->facts, view->n_facts, r->mem, &requests);
 
-	for (size_t i = 0; i < n; i++)
-		if (equals(ask, &requests[i], mem) &&
-		    (!best ||
-		     outlasts(requests[i].revision->expires_at, best->revision->expires_at)))
-			best = &requests[i];
+	for (size_t i = 0; i < n; i++) {
+		const struct request *request = &requests[i];
+
+		if (!equals(ask, request, r->mem) ||
+		    map_get(r->transient, MAP_KEY(request->create->request_id)))
+			continue;
+		if (!best || outlasts(request->revision->expires_at, best->revision->expires_at))
+			best = request;
+	}
 	return best;
 }
 
@@ -122,7 +126,7 @@ static bool find_pins(struct round *r, struct err *err)
 	for (size_t i = 0; i < r->n; i++) {
 		struct item *item = r->items[i];
 		const struct request *request =
-			item->may_reuse ? find_equal(&item->checked, views++, r->mem) : NULL;
+			item->may_reuse ? find_equal(r, &item->checked, views++) : NULL;
 
 		item->pin = NULL;
 		*item->reuse = (struct pin_reuse){ .existed = false };
@@ -273,9 +277,9 @@ static void check_item(struct item *item, const struct pin_ask_context *context,
 }
 
 bool pins_create_or_reuse(struct pins *pins, const struct pins_call *call,
-			  const struct pin_ask *asks, size_t n, struct arena *mem,
-			  struct pins_result *results, struct pin_reuse *reuses, uint64_t *mark,
-			  struct err *err)
+			  const struct pin_ask *asks, size_t n, const struct map *transient,
+			  struct arena *mem, struct pins_result *results, struct pin_reuse *reuses,
+			  uint64_t *mark, struct err *err)
 {
 	const struct pins_options *o = pins_options_of(pins);
 	const int64_t now_us = clock_wall_us(o->clock);
@@ -288,6 +292,7 @@ bool pins_create_or_reuse(struct pins *pins, const struct pins_call *call,
 	struct item *items = arena_new_array(mem, struct item, n);
 	struct round round = { .pins = pins,
 			       .call = call,
+			       .transient = transient,
 			       .mem = mem,
 			       .items = arena_new_array(mem, struct item *, n),
 			       .n = n };

@@ -9,6 +9,7 @@
  */
 #pragma once
 
+#include "base/map.h"
 #include "service/pins/pins.h"
 
 struct pin_reuse {
@@ -17,8 +18,9 @@ struct pin_reuse {
 	bool retried;
 };
 
-/* As pins_create().  `reuses` has room for one item per ask. */
+/* As pins_create().  The keys of `transient` are the ids of pins that Pinfold will remove by itself, which are never reused.
+ * `reuses` has room for one item per ask. */
 bool pins_create_or_reuse(struct pins *pins, const struct pins_call *call,
-			  const struct pin_ask *asks, size_t n, struct arena *mem,
-			  struct pins_result *results, struct pin_reuse *reuses, uint64_t *mark,
-			  struct err *err) MUST_CHECK;
+			  const struct pin_ask *asks, size_t n, const struct map *transient,
+			  struct arena *mem, struct pins_result *results, struct pin_reuse *reuses,
+			  uint64_t *mark, struct err *err) MUST_CHECK;

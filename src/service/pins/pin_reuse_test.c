@@ -17,6 +17,7 @@ struct fixture {
 	struct test_store s;
 	struct bus *bus;
 	struct pins *pins;
+	struct map transient;
 	struct pins_result results[ASKS_MAX];
 	struct pin_reuse reuses[ASKS_MAX];
 };
@@ -37,6 +38,7 @@ static int teardown(void **state)
 {
 	struct fixture *f = *state;
 
+	map_free(&f->transient);
 	pins_free(f->pins);
 	bus_close(f->bus);
 	test_store_close(&f->s);
@@ -76,8 +78,8 @@ static const char *run_as(struct fixture *f, const char *owner, const struct pin
 	struct err err = { 0 };
 	uint64_t mark;
 
-	if (!pins_create_or_reuse(f->pins, &call, asks, n, f->s.mem, f->results, f->reuses, &mark,
-				  &err))
+	if (!pins_create_or_reuse(f->pins, &call, asks, n, &f->transient, f->s.mem, f->results,
+				  f->reuses, &mark, &err))
 		fail_msg("%s", err.text);
 	for (size_t i = 0; i < n; i++) {
 		const struct pin_reuse reuse = f->reuses[i];
@@ -159,6 +161,15 @@ static void a_removed_pin_is_created_again(void **state)
 	assert_string_equal(RUN(f, named("a")), "c");
 }
 
+static void a_transient_pin_is_not_reused(void **state)
+{
+	struct fixture *f = *state;
+
+	assert_string_equal(RUN(f, named("a")), "c");
+	(void)map_ensure(&f->transient, MAP_KEY(f->results[0].request_id), 1);
+	assert_string_equal(RUN(f, named("a"), named("a")), "cf");
+}
+
 static void a_private_ask_never_reuses_a_public_pin(void **state)
 {
 	struct pin_ask on = named("a"), off = named("a");
@@ -181,6 +192,7 @@ int main(void)
 		TEST(an_ask_reuses_the_pin_of_an_earlier_one),
 		TEST(a_pin_is_extended_and_never_shortened),
 		TEST(a_removed_pin_is_created_again),
+		TEST(a_transient_pin_is_not_reused),
 		TEST(a_private_ask_never_reuses_a_public_pin),
 	};
 

@@ -90,7 +90,7 @@ class Lists(servers.Story):
             pins, said = self.add(data, code=1)
             self.assertEqual([pin[0] for pin in pins], added)
             self.assertEqual(said.count("line "), 1, said)
-            self.assertEqual("Leave them out" in said, bool(added), said)
+            self.assertEqual("not added twice" in said, bool(added), said)
             self.assertRegex(said, f"line {line}: .*--encoding.*workbook must be saved as CSV")
             self.assertEqual(self.p.ask("POST", "/v1/bulk/parse", raw=data).status, 400)
 
@@ -177,7 +177,7 @@ class Lists(servers.Story):
         self.assertIn("not null", self.p.cli("policy", "set", str(file), "--owner", "limited", code=1).stderr)
 
     def test_removal_by_cid(self):
-        self.add(f"{A}\n{B}\n{B}\n")
+        self.add(f"{A}\n{B} one\n{B} two\n")
         said = run(self.p, "pin", "rm", "-", "--owner", self.owner, stdin=f"{A}\r\n{B}\r\n{C}\r\n".encode(), code=1)
         self.assertEqual([pin[0] for pin in self.pins(self.owner)], [B, B])
         self.assertRegex(said, r"line 2: .* more than once(.|\n)*line 3: .* not pinned")

@@ -34,7 +34,6 @@ EXCEPTIONS = {
     # The route takes no key, because a server that took over a half-done call would credit twice.
     "invoice_credit": "POST /v1/invoices/.*/credit",
     # A list on stdin is a stream of any length, and a key for each line would double the store's writes.
-    "pin_add_list": "POST /v1/bulk/create",
     "pin_rm_list": "POST /v1/bulk/delete",
     "deny_add_list": "POST /v1/bulk/deny",
 }

@@ -4,8 +4,10 @@
 #include "role/api/kept_copies.h"
 #include "role/api/pin_reply.h"
 #include "role/api/settings.h"
+#include "role/api/v1/v1_billing.h"
 #include "role/api/v1/v1_deny.h"
 #include "service/deny.h"
+#include "service/follows/follows.h"
 #include "service/pins/pin_reuse.h"
 
 #define LINE_MAX   (64 * 1024)
@@ -291,6 +293,22 @@ static bool deny_all(struct bulk *b, struct bulk_item *const *sound, size_t n,
 	return true;
 }
 
+static bool create_or_reuse(struct bulk *b, struct bulk_item *const *sound,
+			    const struct pin_ask *asks, size_t n, struct pins_result *results,
+			    uint64_t *mark, struct err *err)
+{
+	struct pin_reuse *reuses = arena_new_array(b->mem, struct pin_reuse, n);
+	struct map versions = { 0 };
+	const bool ok = follows_version_pins(DOCS(b->c), b->c->owner, &versions, err) &&
+			pins_create_or_reuse(b->c->api->options.pins, &b->call, asks, n, &versions,
+					     b->mem, results, reuses, mark, err);
+
+	for (size_t i = 0; i < n; i++)
+		sound[i]->reuse = reuses[i];
+	map_free(&versions);
+	return ok;
+}
+
 /* False: *error is what each line is told. */
 static bool run_verb(struct bulk *b, struct bulk_item *const *sound, size_t n,
 		     struct pins_result *results, enum api_error *error)
@@ -298,7 +316,6 @@ static bool run_verb(struct bulk *b, struct bulk_item *const *sound, size_t n,
 	struct pins *pins = b->c->api->options.pins;
 	struct pin_target *targets = arena_new_array(b->mem, struct pin_target, n);
 	struct pin_ask *asks = arena_new_array(b->mem, struct pin_ask, n);
-	struct pin_reuse *reuses = arena_new_array(b->mem, struct pin_reuse, n);
 	struct err err = { 0 };
 	uint64_t mark = 0;
 	bool ok;
@@ -313,14 +330,11 @@ static bool run_verb(struct bulk *b, struct bulk_item *const *sound, size_t n,
 		ok = pins_revise_all(pins, &b->call, targets, asks, n, b->mem, results, &mark,
 				     &err);
 	else if (b->reuses)
-		ok = pins_create_or_reuse(pins, &b->call, asks, n, b->mem, results, reuses, &mark,
-					  &err);
+		ok = create_or_reuse(b, sound, asks, n, results, &mark, &err);
 	else if (b->op == BULK_CREATE)
 		ok = pins_create(pins, &b->call, asks, n, b->mem, results, &mark, &err);
 	else
 		ok = pins_remove(pins, &b->call, targets, n, b->mem, results, &mark, &err);
-	for (size_t i = 0; i < n; i++)
-		sound[i]->reuse = reuses[i];
 	*error = ok ? API_UNKNOWN : api_error_fault(err.code);
 	/* A line is told only what is durable; other requests share the wait. */
 	ok = ok && store_sync(b->c->api->options.store, mark, &err);
