@@ -231,7 +231,7 @@ const struct command commands[] = {
 		       { "dry-run", NULL, "Print the whole plan, and change nothing." },
 		       { "yes", NULL, "Remove pins without asking." },
 		       { "force", NULL, "With --yes, allow removing over half of the pins." },
-		       { "wait", NULL, "Wait until every new or changed pin is pinned or has failed." },
+		       { "wait", NULL, "Wait until every pin of the list is pinned or has failed." },
 		       { "timeout", "DURATION", "Total time limit of --wait." } } },
 	{ "pin ls", "[CID...]", "List pins, newest first.", NULL, cmd_pin_ls, 0, MANY, TO_SERVER,
 	  .options = { PIN_FILTERS,

@@ -309,7 +309,7 @@ static void note_other_cids(struct list_reader *r, const struct list_row *row, s
 
 static void read_row(struct list_reader *r, const struct list_row *row)
 {
-	const struct list_table *t = &r->table;
+	struct list_table *t = &r->table;
 	struct slice target = { 0 }, id = { 0 };
 	size_t used = row->n;
 	json_t *fields;
@@ -318,6 +318,7 @@ static void read_row(struct list_reader *r, const struct list_row *row)
 		used--;
 	if (used == 0)
 		return;
+	t->row_is_short = used < t->n_columns;
 	if (used > t->n_columns) {
 		list_refuse(
 			r,

@@ -37,6 +37,7 @@ struct list_table {
 	struct list_row row;
 	uint64_t row_line; /* where the current row began; 0 between rows */
 	size_t row_bytes;
+	bool row_is_short; /* the last row had nothing in the last column */
 };
 
 struct list_held {

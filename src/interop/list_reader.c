@@ -39,9 +39,13 @@ size_t list_reader_notes(const struct list_reader *reader, const struct list_not
 	return reader->n_notes;
 }
 
-bool list_reader_may_be_cut(const struct list_reader *reader)
+enum list_ending list_reader_ending(const struct list_reader *reader)
 {
-	return reader->lacks_line_end && (reader->has_fields || reader->table.n_columns > 1);
+	const struct list_table *table = &reader->table;
+
+	if (!reader->lacks_line_end || (!reader->has_fields && table->n_columns <= 1))
+		return LIST_ENDS_WHOLE;
+	return table->open && table->row_is_short ? LIST_ENDS_IN_COLUMN : LIST_ENDS_IN_TEXT;
 }
 
 bool list_reader_lacks_pages(const struct list_reader *reader)

@@ -50,8 +50,14 @@ void list_reader_flush(struct list_reader *reader);
 /* The notes so far; returns their number. */
 size_t list_reader_notes(const struct list_reader *reader, const struct list_note **out);
 
-/* True if the input has ended with an entry whose name or settings may be cut off, because no line end follows it. */
-bool list_reader_may_be_cut(const struct list_reader *reader);
+enum list_ending {
+	LIST_ENDS_WHOLE,
+	LIST_ENDS_IN_TEXT, /* no line end follows the last entry, so its name or a setting may be cut off */
+	LIST_ENDS_IN_COLUMN, /* likewise, and that row has nothing in the table's last column */
+};
+
+/* For a reader that was fed to the end. */
+enum list_ending list_reader_ending(const struct list_reader *reader);
 
 /* True if the input had a page of a listing that has further pages. */
 bool list_reader_lacks_pages(const struct list_reader *reader);

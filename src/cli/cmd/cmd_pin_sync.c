@@ -107,9 +107,18 @@ static bool print_plan(struct sync *sync, enum sync_action end)
 
 static void print_notes(const struct sync *sync)
 {
+	if (sync->entries.n + sync->refused == 0)
+		(void)fputs("note: The list has no entries.\n", stderr);
 	if (sync->repeated > 0)
 		(void)fprintf(stderr, "note: Skipped %s.\n",
 			      counted(sync->repeated, "repeated entry|repeated entries").text);
+	if (sync->versions > 0)
+		(void)fprintf(stderr, "note: Left %s of follows or sites alone.\n",
+			      counted(sync->versions, "version").text);
+	if (sync->failed_pins > 0)
+		(void)fprintf(
+			stderr, "note: %s failed; see `pinfold pin ls --status failed`.\n",
+			counted(sync->failed_pins, "unchanged pin has|unchanged pins have").text);
 	if (sync->expired > 0)
 		(void)fprintf(stderr, "note: Skipped %s whose expiry has passed.\n",
 			      counted(sync->expired, "entry|entries").text);
@@ -136,7 +145,7 @@ static bool may_remove(const struct sync *sync)
 					      .has_yes = is_given(in, "yes"),
 					      .has_force = is_given(in, "force") };
 	const char *what =
-		arena_printf(in->mem, "%" PRIu64 " of the %s with the tag %s", removal.removals,
+		arena_printf(in->mem, "%" PRIu64 " of %s with the tag %s", removal.removals,
 			     counted(removal.pins, "pin").text, text_cleaned(sync->tag, in->mem));
 
 	if (removal.removals == 0)
@@ -163,7 +172,11 @@ static enum exit_code apply(struct sync *sync, enum sync_action end)
 
 	for (enum sync_action action = 0; action < end && !code; action++) {
 		if (action == SYNC_REMOVE && sync->failed > 0) {
-			say_held_back(sync, action, "an entry has failed");
+			if (say_held_back(sync, action, "an entry has failed") &&
+			    sync->has_met_quota)
+				(void)fputs("To make room first, sync the list without its new "
+					    "entries.\n",
+					    stderr);
 			break;
 		}
 		steps += sync->steps[action].n;
@@ -247,8 +260,10 @@ enum exit_code cmd_pin_sync(struct invocation *in)
 		code = pin_body(in, defaults);
 	if (!code)
 		code = client_open(in, &sync.client);
-	if (code)
+	if (code) {
+		client_close(&sync.client);
 		return code;
+	}
 	json_object_del(defaults, "tags");
 	clock_init_system(&clock);
 	sync.now_us = clock_wall_us(&clock);

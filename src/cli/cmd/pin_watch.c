@@ -36,6 +36,12 @@ void pin_watch_free(struct pin_watch *watch)
 	xfree(watch);
 }
 
+void pin_watch_clear(struct pin_watch *watch)
+{
+	json_object_clear(watch->samples);
+	watch->ids.len = 0;
+}
+
 void pin_watch_add(struct pin_watch *watch, const json_t *pin)
 {
 	CLEANUP(arena_free) struct arena *mem = arena_new();

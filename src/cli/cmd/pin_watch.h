@@ -10,6 +10,9 @@ struct pin_watch *pin_watch_new(bool wait) __attribute__((returns_nonnull));
 void pin_watch_free(struct pin_watch *watch); /* NULL is fine */
 DEFINE_CLEANUP(struct pin_watch, pin_watch_free)
 
+/* Forgets the pins so far. */
+void pin_watch_clear(struct pin_watch *watch);
+
 /* Notes a pin as the server returned it. */
 void pin_watch_add(struct pin_watch *watch, const json_t *pin);
 

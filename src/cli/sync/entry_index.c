@@ -32,83 +32,91 @@ void entry_index_add(struct entry_index *index, struct entry_key key, uint64_t o
 	index->at[index->n++] = (struct indexed_entry){ .key = key, .offset = offset, .len = len };
 }
 
-static int by_offset(const void *a, const void *b)
+/* Compares the half of the keys that the order starts with. */
+static int compare_first(enum entry_order order, const struct entry_key *a,
+			 const struct entry_key *b)
 {
+	return order == ENTRIES_BY_NAME ? memcmp(a->name, b->name, sizeof(a->name))
+					: memcmp(a->cid, b->cid, sizeof(a->cid));
+}
+
+static int compare_keys(enum entry_order order, const struct entry_key *a,
+			const struct entry_key *b)
+{
+	const int first = compare_first(order, a, b);
+
+	return first ? first : memcmp(a, b, sizeof(*a));
+}
+
+static int compare_entries(const void *a, const void *b, void *ctx)
+{
+	const enum entry_order order = *(const enum entry_order *)ctx;
 	const struct indexed_entry *x = a, *y = b;
+	const int by_key = order == ENTRIES_AS_LISTED ? 0 : compare_keys(order, &x->key, &y->key);
 
-	return (x->offset > y->offset) - (x->offset < y->offset);
+	return by_key ? by_key : (x->offset > y->offset) - (x->offset < y->offset);
 }
 
-static int by_key(const void *a, const void *b)
+void entry_index_sort(struct entry_index *index, enum entry_order order)
 {
-	const struct indexed_entry *x = a, *y = b;
-	const int order = memcmp(&x->key, &y->key, sizeof(x->key));
+	size_t n = 0;
 
-	return order ? order : by_offset(a, b);
+	for (size_t i = 0; i < index->n; i++) {
+		index->at[i].n_taken = 0;
+		if (!index->at[i].is_taken)
+			index->at[n++] = index->at[i];
+	}
+	index->n = n;
+	index->order = order;
+	if (n > 1)
+		qsort_r(index->at, n, sizeof(*index->at), compare_entries, &order);
 }
 
-void entry_index_sort(struct entry_index *index)
-{
-	if (index->n > 1)
-		qsort(index->at, index->n, sizeof(*index->at), by_key);
-}
+typedef int key_compare(enum entry_order order, const struct entry_key *a,
+			const struct entry_key *b);
 
-/* The first entry whose key starts with the first `len` bytes of `key`; index->n if there is none. */
-static size_t find(const struct entry_index *index, const struct entry_key *key, size_t len)
+/* The first entry that compares equal to `key`, or NULL. */
+static struct indexed_entry *find(const struct entry_index *index, const struct entry_key *key,
+				  key_compare *compare)
 {
 	size_t low = 0, high = index->n;
 
+	assert(index->order != ENTRIES_AS_LISTED);
 	while (low < high) {
 		const size_t middle = low + (high - low) / 2;
 
-		if (memcmp(&index->at[middle].key, key, len) < 0)
+		if (compare(index->order, &index->at[middle].key, key) < 0)
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	return low < index->n && memcmp(&index->at[low].key, key, len) == 0 ? low : index->n;
+	if (low == index->n || compare(index->order, &index->at[low].key, key) != 0)
+		return NULL;
+	return &index->at[low];
 }
 
-struct indexed_entry *entry_index_take(struct entry_index *index, struct entry_key key)
+struct indexed_entry *entry_index_find(const struct entry_index *index, struct entry_key key)
 {
-	const size_t i = find(index, &key, sizeof(key));
-
-	if (i == index->n || index->at[i].is_taken)
-		return NULL;
-	index->at[i].is_taken = true;
-	return &index->at[i];
+	return find(index, &key, compare_keys);
 }
 
-struct indexed_entry *entry_index_take_named(struct entry_index *index, struct entry_key key)
+struct indexed_entry *entry_index_take_alike(struct entry_index *index, struct entry_key key)
 {
-	const size_t first = find(index, &key, sizeof(key.name));
+	struct indexed_entry *first = find(index, &key, compare_first);
 
-	if (first == index->n)
+	if (!first)
 		return NULL;
-	for (size_t i = first + index->at[first].n_taken; i < index->n; i++) {
-		struct indexed_entry *entry = &index->at[i];
-
-		if (memcmp(entry->key.name, key.name, sizeof(key.name)) != 0)
+	for (struct indexed_entry *entry = first + first->n_taken; entry < index->at + index->n;
+	     entry++) {
+		if (compare_first(index->order, &entry->key, &key) != 0)
 			break;
-		index->at[first].n_taken++;
+		first->n_taken++;
 		if (!entry->is_taken) {
 			entry->is_taken = true;
 			return entry;
 		}
 	}
 	return NULL;
-}
-
-void entry_index_keep_untaken(struct entry_index *index)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < index->n; i++)
-		if (!index->at[i].is_taken)
-			index->at[n++] = index->at[i];
-	index->n = n;
-	if (n > 1)
-		qsort(index->at, n, sizeof(*index->at), by_offset);
 }
 
 void entry_index_free(struct entry_index *index)

@@ -11,21 +11,25 @@
 #define ENTRY_INDEX_MAX 10000000
 
 struct entry_key {
-	uint8_t name[8];
-	uint8_t cid[16];
+	uint8_t name[12];
+	uint8_t cid[12];
 };
 
 struct indexed_entry {
 	struct entry_key key;
 	uint64_t offset; /* of its text; it grows from entry to entry */
+	uint64_t rank;   /* for the caller */
 	uint32_t len;
 	uint32_t n_taken : 31; /* private: the length of a run of taken entries that starts here */
 	uint32_t is_taken : 1; /* the caller has dealt with it */
 };
 
+enum entry_order { ENTRIES_BY_NAME, ENTRIES_BY_CID, ENTRIES_AS_LISTED };
+
 struct entry_index {
 	struct indexed_entry *at;
 	size_t n, cap;
+	enum entry_order order;
 };
 
 /* `cid` is binary. */
@@ -37,17 +41,14 @@ bool entry_key_eq(const struct entry_key *a, const struct entry_key *b);
 void entry_index_add(struct entry_index *index, struct entry_key key, uint64_t offset,
 		     uint32_t len);
 
-/* Entries with one key become neighbours, in the order of the list. */
-void entry_index_sort(struct entry_index *index);
+/* Drops the entries that are taken, and sorts the others.  Those with one key stay in the order of the list. */
+void entry_index_sort(struct entry_index *index, enum entry_order order);
 
-/* Takes the first entry with this key.  NULL if there is none, or if it is taken already. */
-struct indexed_entry *entry_index_take(struct entry_index *index, struct entry_key key);
+/* The first entry with this key, or NULL.  The order must be by name or by CID. */
+struct indexed_entry *entry_index_find(const struct entry_index *index, struct entry_key key);
 
-/* Takes any entry that has the name of `key` and is not taken yet.  NULL if there is none. */
-struct indexed_entry *entry_index_take_named(struct entry_index *index, struct entry_key key);
-
-/* Keeps only the entries that are not taken, in the order of the list.  No lookup may follow. */
-void entry_index_keep_untaken(struct entry_index *index);
+/* Takes any entry that is not taken yet and has the name or, in the order by CID, the CID of `key`.  NULL if there is none. */
+struct indexed_entry *entry_index_take_alike(struct entry_index *index, struct entry_key key);
 
 /* Leaves an empty index. */
 void entry_index_free(struct entry_index *index);

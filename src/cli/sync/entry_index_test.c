@@ -24,33 +24,47 @@ struct model_entry {
 	bool is_taken;
 };
 
-static void take(struct entry_index *index, struct model_entry *model, uint64_t cid, uint64_t name)
+static void take(struct entry_index *index, struct model_entry *model, struct model_entry wanted)
 {
-	const struct indexed_entry *got = entry_index_take(index, key_of(cid, name));
+	struct indexed_entry *got = entry_index_find(index, key_of(wanted.cid, wanted.name));
 	size_t first = 0;
 
-	while (first < ENTRIES && (model[first].cid != cid || model[first].name != name))
+	while (first < ENTRIES &&
+	       (model[first].cid != wanted.cid || model[first].name != wanted.name))
 		first++;
-	assert_int_equal(got != NULL, first < ENTRIES && !model[first].is_taken);
+	assert_int_equal(got != NULL, first < ENTRIES);
 	if (!got)
 		return;
 	assert_int_equal(got->offset, first);
-	model[first].is_taken = true;
+	got->is_taken = model[first].is_taken = true;
 }
 
-static void take_named(struct entry_index *index, struct model_entry *model, uint64_t name)
+static bool is_alike(enum entry_order order, struct model_entry a, struct model_entry b)
 {
-	const struct indexed_entry *got = entry_index_take_named(index, key_of(CIDS, name));
+	return order == ENTRIES_BY_NAME ? a.name == b.name : a.cid == b.cid;
+}
+
+static void take_alike(struct entry_index *index, struct model_entry *model,
+		       struct model_entry wanted)
+{
+	const struct indexed_entry *got =
+		entry_index_take_alike(index, key_of(wanted.cid, wanted.name));
 	bool is_left = false;
 
 	for (size_t i = 0; i < ENTRIES; i++)
-		is_left |= model[i].name == name && !model[i].is_taken;
+		is_left |= is_alike(index->order, model[i], wanted) && !model[i].is_taken;
 	assert_int_equal(got != NULL, is_left);
 	if (!got)
 		return;
-	assert_int_equal(model[got->offset].name, name);
+	assert_true(is_alike(index->order, model[got->offset], wanted));
 	assert_false(model[got->offset].is_taken);
 	model[got->offset].is_taken = true;
+}
+
+static struct model_entry any_entry(struct rand *rand, uint64_t more)
+{
+	return (struct model_entry){ .cid = rand_below(rand, CIDS + more),
+				     .name = rand_below(rand, NAMES + more) };
 }
 
 static void lookups_agree_with_a_linear_search(void **state UNUSED)
@@ -64,20 +78,17 @@ static void lookups_agree_with_a_linear_search(void **state UNUSED)
 
 		rand_init_seeded(&seeded, seed);
 		for (size_t i = 0; i < ENTRIES; i++) {
-			model[i] = (struct model_entry){ .cid = rand_below(rand, CIDS),
-							 .name = rand_below(rand, NAMES) };
+			model[i] = any_entry(rand, 0);
 			entry_index_add(&index, key_of(model[i].cid, model[i].name), i, 1);
 		}
-		entry_index_sort(&index);
-		for (size_t step = 0; step < 10 * seed; step++) {
-			const uint64_t name = rand_below(rand, NAMES + 1);
-
-			if (rand_below(rand, 2))
-				take(&index, model, rand_below(rand, CIDS + 1), name);
-			else
-				take_named(&index, model, name);
-		}
-		entry_index_keep_untaken(&index);
+		entry_index_sort(&index, ENTRIES_BY_NAME);
+		for (size_t step = 0; step < 5 * seed; step++)
+			(rand_below(rand, 2) ? take : take_alike)(&index, model,
+								  any_entry(rand, 1));
+		entry_index_sort(&index, ENTRIES_BY_CID);
+		for (size_t step = 0; step < 2 * seed; step++)
+			take_alike(&index, model, any_entry(rand, 1));
+		entry_index_sort(&index, ENTRIES_AS_LISTED);
 		for (size_t i = 0; i < ENTRIES; i++)
 			if (!model[i].is_taken)
 				assert_int_equal(index.at[left++].offset, i);
@@ -90,9 +101,9 @@ static void an_empty_index_has_nothing(void **state UNUSED)
 {
 	struct entry_index index = { 0 };
 
-	entry_index_sort(&index);
-	assert_null(entry_index_take(&index, key_of(1, 1)));
-	assert_null(entry_index_take_named(&index, key_of(1, 1)));
+	entry_index_sort(&index, ENTRIES_BY_NAME);
+	assert_null(entry_index_find(&index, key_of(1, 1)));
+	assert_null(entry_index_take_alike(&index, key_of(1, 1)));
 }
 
 int main(void)

@@ -26,6 +26,12 @@ void json_lines_close(struct json_lines *lines)
 	*lines = (struct json_lines){ 0 };
 }
 
+void json_lines_clear(struct json_lines *lines)
+{
+	rewind(lines->file);
+	lines->n = lines->bytes = 0;
+}
+
 static int write_part(const char *text, size_t len, void *ctx)
 {
 	struct json_lines *lines = ctx;

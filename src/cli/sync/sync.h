@@ -8,6 +8,7 @@
 #include "cli/client.h"
 #include "cli/cmd/pin_watch.h"
 #include "cli/sync/entry_index.h"
+#include "interop/list_reader.h"
 #include "model/pin_options.h"
 
 enum sync_action { SYNC_ADD, SYNC_UPDATE, SYNC_REPLACE, SYNC_REMOVE, SYNC_ACTIONS };
@@ -26,13 +27,17 @@ struct sync {
 	struct entry_index index;
 	uint64_t refused, repeated, expired; /* entries */
 	const char *defect;                  /* why the list may lack entries; NULL: it is whole */
-	uint64_t doubtful_offset;            /* of an entry that may be cut off; UINT64_MAX: none */
+	enum list_ending ending;
+	uint64_t last_offset, last_line; /* of the last entry */
 
 	/* A step has "action", "cid" and, where they apply, "name", "line", "id", "changes" and "request". */
 	struct json_lines steps[SYNC_ACTIONS];
 	uint64_t pins, unchanged;
+	uint64_t versions;    /* of follows and sites, which have the tag and are left alone */
+	uint64_t failed_pins; /* among the unchanged ones */
 
 	uint64_t done[SYNC_ACTIONS], failed;
+	bool has_met_quota;
 	struct pin_watch *watch;
 };
 
@@ -42,6 +47,8 @@ struct sync {
 bool json_lines_open(struct json_lines *lines, struct arena *mem) MUST_CHECK;
 /* A zeroed one is fine. */
 void json_lines_close(struct json_lines *lines);
+/* Drops all lines. */
+void json_lines_clear(struct json_lines *lines);
 /* Appends a line.  A failure shows in json_lines_rewind(). */
 void json_lines_add(struct json_lines *lines, const json_t *value);
 /* Ends the writing, and starts reading at the first line. */

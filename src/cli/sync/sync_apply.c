@@ -5,6 +5,7 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/progress.h"
 #include "cli/sync/sync.h"
+#include "json/json_reader.h"
 
 #define BATCH_STEPS 1000
 #define BATCH_BYTES (1 << 20)
@@ -28,6 +29,8 @@ static void report(struct batch *b, json_t *step, const json_t *result)
 
 	sync->done[b->action] += is_done;
 	sync->failed += !is_done;
+	sync->has_met_quota |=
+		slice_eq_str(json_slice(json_object_get(error, "code")), "quota_exceeded");
 	client_count_copies(&sync->client, result);
 	if (pin)
 		pin_watch_add(sync->watch, pin);

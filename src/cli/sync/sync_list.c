@@ -9,7 +9,6 @@
 #include "cli/progress.h"
 #include "cli/sync/sync.h"
 #include "cli/sync/sync_rules.h"
-#include "interop/list_reader.h"
 
 #define READ_SIZE (64 << 10)
 
@@ -83,6 +82,8 @@ static void on_entry(void *ctx, uint64_t line, json_t *entry)
 		return;
 	json_object_set_new(entry, "line", json_integer((json_int_t)line));
 	json_lines_add(&sync->entries, entry);
+	sync->last_offset = offset;
+	sync->last_line = line;
 	entry_index_add(&sync->index, entry_key_of(ask.cid, ask.name), offset,
 			(uint32_t)(sync->entries.bytes - offset));
 	progress_show(&r->progress, sync->index.n, sync->refused, -1);
@@ -143,6 +144,8 @@ static bool take_repeats(struct sync *sync, struct arena *mem)
 		if (!judge_repeat(sync, &entries[first], &entries[i], mem))
 			return false;
 	}
+	if (sync->repeated + sync->refused > 0)
+		entry_index_sort(&sync->index, ENTRIES_BY_NAME);
 	return true;
 }
 
@@ -169,14 +172,12 @@ enum exit_code sync_read_list(struct sync *sync, int fd, const json_t *defaults)
 			      text_cleaned(err.text, in->mem));
 		return EXIT_FAILED;
 	}
-	sync->doubtful_offset = list_reader_may_be_cut(reader) && sync->index.n > 0
-					? sync->index.at[sync->index.n - 1].offset
-					: UINT64_MAX;
+	sync->ending = list_reader_ending(reader);
 	if (sync->index.n == 0)
 		sync->defect = "it has no entries";
 	if (list_reader_lacks_pages(reader))
 		sync->defect = "it is only one page of a listing";
-	entry_index_sort(&sync->index);
+	entry_index_sort(&sync->index, ENTRIES_BY_NAME);
 	return json_lines_rewind(&sync->entries) && take_repeats(sync, mem) ? EXIT_DONE
 									    : EXIT_FAILED;
 }

@@ -1,4 +1,7 @@
 /* sync_plan.c -- compares the list with the pins, and writes the steps that make them match. */
+#include <string.h>
+
+#include "cli/client_pages.h"
 #include "cli/progress.h"
 #include "cli/sync/sync.h"
 #include "cli/sync/sync_rules.h"
@@ -9,9 +12,13 @@
 struct planning {
 	struct sync *sync;
 	struct arena *mem;          /* of one pin or entry */
+	json_t *versions;           /* the ids of the versions of follows and sites, as keys */
 	struct json_lines unlisted; /* the pins whose CID and name no entry has */
-	json_t *doubtful_step;      /* that of the entry that may be cut off */
-	enum sync_action doubtful_action;
+	struct json_lines unnamed;  /* those of them whose name no new entry has either */
+	json_t *last_step;          /* that of the last entry, if it may be cut off */
+	enum sync_action last_action;
+	bool last_is_unchanged;
+	bool has_kept_weaker; /* an entry was given a pin, and a stronger one followed */
 	struct progress progress;
 	bool has_failed;
 };
@@ -34,10 +41,12 @@ static json_t *new_step(enum sync_action action, const struct sync_entry *entry,
 				 json_object_get(named, "cid"), "name",
 				 json_object_get(named, "name"), "id", json_object_get(pin, "id"));
 
-	if (entry) {
-		json_object_set_new(step, "line", json_integer(entry->line));
-		json_object_set_new(step, "request", json_copy(entry->request));
-	}
+	if (!entry)
+		return step;
+	json_object_set_new(step, "line", json_integer(entry->line));
+	json_object_set_new(step, "request", json_copy(entry->request));
+	if (pin && entry->ask.name.len == 0) /* or the pin would keep its own */
+		json_object_set_new(json_object_get(step, "request"), "name", json_string(""));
 	return step;
 }
 
@@ -45,9 +54,10 @@ static json_t *new_step(enum sync_action action, const struct sync_entry *entry,
 static void add_step(struct planning *p, enum sync_action action,
 		     const struct indexed_entry *indexed, json_t *step)
 {
-	if (indexed && indexed->offset == p->sync->doubtful_offset) {
-		p->doubtful_step = step;
-		p->doubtful_action = action;
+	if (indexed && indexed->offset == p->sync->last_offset &&
+	    p->sync->ending != LIST_ENDS_WHOLE) {
+		p->last_step = step;
+		p->last_action = action;
 		return;
 	}
 	json_lines_add(&p->sync->steps[action], step);
@@ -112,86 +122,120 @@ static bool key_of(const json_t *pin, struct entry_key *out, struct err *err)
 	return true;
 }
 
-static bool cannot_read(struct planning *p, const json_t *pin, const struct err *err)
-{
-	(void)fprintf(stderr, "pinfold: Cannot read pin %s in the server's listing: %s\n",
-		      text_cleaned(member(p->mem, pin, "id", "?"), p->mem),
-		      text_cleaned(err->text, p->mem));
-	return false;
-}
-
-static bool compare(struct planning *p, const struct indexed_entry *indexed,
-		    const struct sync_entry *entry, const json_t *pin)
+/* Plans what the pin needs to match its entry, which has the pin's CID or name. */
+static bool plan_match(struct planning *p, const struct indexed_entry *indexed, const json_t *pin,
+		       const struct pin_settings *settings, bool has_other_cid)
 {
 	const bool is_direct = slice_eq_str(json_slice(json_object_get(pin, "mode")), "direct");
-	struct pin_settings settings;
-	struct err err;
+	const struct slice status = json_slice(json_object_get(pin, "status"));
+	struct sync *sync = p->sync;
+	struct sync_entry entry = { 0 };
 	unsigned differ;
 
-	if (!read_settings(pin, p->mem, &settings, &err))
-		return cannot_read(p, pin, &err);
-	differ = sync_differences(&entry->ask, &settings, p->sync->now_us, p->mem);
-	if (entry->ask.direct != is_direct)
-		add_step(p, SYNC_REPLACE, indexed, replacement(entry, pin));
-	else if (differ)
-		add_step(p, SYNC_UPDATE, indexed, update(entry, pin, &settings, differ));
-	else
-		p->sync->unchanged++;
+	if (!sync_load_entry(sync, indexed, p->mem, &entry)) {
+		json_decref(entry.request);
+		return false;
+	}
+	entry.ask.given |= SETTING_NAME;
+	differ = sync_differences(&entry.ask, settings, sync->now_us, p->mem);
+	if (has_other_cid || entry.ask.direct != is_direct) {
+		add_step(p, SYNC_REPLACE, indexed, replacement(&entry, pin));
+	} else if (differ) {
+		add_step(p, SYNC_UPDATE, indexed, update(&entry, pin, settings, differ));
+	} else {
+		sync->unchanged++;
+		sync->failed_pins += slice_eq_str(status, "failed");
+		p->last_is_unchanged |= indexed->offset == sync->last_offset;
+		if (is_given(sync->client.in, "wait") && !slice_eq_str(status, "pinned"))
+			pin_watch_add(sync->watch, pin);
+	}
+	json_decref(entry.request);
 	return true;
+}
+
+static bool read_pin(struct planning *p, const json_t *pin, struct entry_key *key,
+		     struct pin_settings *settings)
+{
+	struct err err;
+
+	arena_reset(p->mem);
+	if (key_of(pin, key, &err) && read_settings(pin, p->mem, settings, &err))
+		return true;
+	(void)fprintf(stderr, "pinfold: Cannot read pin %s in the server's listing: %s\n",
+		      text_cleaned(member(p->mem, pin, "id", "?"), p->mem),
+		      text_cleaned(err.text, p->mem));
+	return false;
 }
 
 static bool plan_pin(struct planning *p, const json_t *pin)
 {
-	const struct indexed_entry *indexed;
-	struct sync_entry entry = { 0 };
+	struct indexed_entry *indexed;
+	struct pin_settings settings;
 	struct entry_key key;
-	struct err err;
-	bool ok;
+	uint64_t rank;
 
-	if (!key_of(pin, &key, &err))
-		return cannot_read(p, pin, &err);
-	indexed = entry_index_take(&p->sync->index, key);
-	if (!indexed) {
-		CLEANUP(json) json_t *step = new_step(SYNC_REMOVE, NULL, pin);
-
-		json_lines_add(&p->unlisted, step);
-		return true;
+	if (!read_pin(p, pin, &key, &settings))
+		return false;
+	indexed = entry_index_find(&p->sync->index, key);
+	rank = sync_rank(&settings);
+	if (indexed && !indexed->is_taken && rank >= indexed->rank) {
+		indexed->is_taken = true;
+		indexed->rank = rank;
+		return plan_match(p, indexed, pin, &settings, false);
 	}
-	ok = sync_load_entry(p->sync, indexed, p->mem, &entry) && compare(p, indexed, &entry, pin);
-	json_decref(entry.request);
-	return ok;
+	if (indexed && rank > indexed->rank) {
+		indexed->rank = rank;
+		p->has_kept_weaker = true;
+	}
+	json_lines_add(&p->unlisted, pin);
+	return true;
 }
 
 static void on_pin(void *ctx, const json_t *pin)
 {
+	const char *id = json_string_value(json_object_get(pin, "id"));
 	struct planning *p = ctx;
 
-	arena_reset(p->mem);
+	if (id && json_object_get(p->versions, id)) {
+		p->sync->versions++;
+		return;
+	}
 	p->has_failed = p->has_failed || !plan_pin(p, pin);
 	progress_show(&p->progress, ++p->sync->pins, 0, -1);
 }
 
-/* A pin that the list lacks is replaced by a new entry of its name, or else removed. */
-static bool plan_unlisted(struct planning *p, json_t *removal)
+/* A pin that the list lacks is replaced by a new entry of its name, or else renamed by one of its CID, or else removed. */
+static bool plan_unlisted(struct planning *p, const json_t *pin, enum entry_order order)
 {
 	const struct indexed_entry *indexed = NULL;
-	struct sync_entry entry = { 0 };
+	struct pin_settings settings;
 	struct entry_key key;
-	struct err err;
-	bool ok;
 
-	if (!key_of(removal, &key, &err))
-		return cannot_read(p, removal, &err);
-	if (json_string_length(json_object_get(removal, "name")) > 0)
-		indexed = entry_index_take_named(&p->sync->index, key);
-	if (!indexed) {
-		add_step(p, SYNC_REMOVE, NULL, json_incref(removal));
-		return true;
+	if (!read_pin(p, pin, &key, &settings))
+		return false;
+	if (order == ENTRIES_BY_CID || settings.name.len > 0)
+		indexed = entry_index_take_alike(&p->sync->index, key);
+	if (indexed)
+		return plan_match(p, indexed, pin, &settings,
+				  memcmp(indexed->key.cid, key.cid, sizeof(key.cid)) != 0);
+	if (order == ENTRIES_BY_NAME)
+		json_lines_add(&p->unnamed, pin);
+	else
+		add_step(p, SYNC_REMOVE, NULL, new_step(SYNC_REMOVE, NULL, pin));
+	return true;
+}
+
+static bool plan_all_unlisted(struct planning *p, struct json_lines *pins, enum entry_order order)
+{
+	bool ok = json_lines_rewind(pins);
+
+	if (pins->n > 0)
+		entry_index_sort(&p->sync->index, order);
+	for (uint64_t i = 0; ok && i < pins->n; i++) {
+		CLEANUP(json) json_t *pin = json_lines_next(pins);
+
+		ok = pin && plan_unlisted(p, pin, order);
 	}
-	ok = sync_load_entry(p->sync, indexed, p->mem, &entry);
-	if (ok)
-		add_step(p, SYNC_REPLACE, indexed, replacement(&entry, removal));
-	json_decref(entry.request);
 	return ok;
 }
 
@@ -212,62 +256,101 @@ static bool plan_new(struct planning *p, const struct indexed_entry *indexed)
 	return ok;
 }
 
-/* If the last entry is cut off, the entries after it are lost, and their pins look as if they should go. */
-static void settle_doubt(struct planning *p)
+/* If the last entry is cut off, the entries after it are lost, and their pins look as if they should go.  An entry that
+ * equals its pin is whole, unless it leaves columns out. */
+static void judge_ending(struct planning *p)
 {
 	struct sync *sync = p->sync;
+	const bool is_whole = sync->ending == LIST_ENDS_WHOLE ||
+			      (sync->ending == LIST_ENDS_IN_TEXT && p->last_is_unchanged);
 
-	if (!p->doubtful_step)
-		return;
-	if (sync->steps[SYNC_REMOVE].n == 0)
-		json_lines_add(&sync->steps[p->doubtful_action], p->doubtful_step);
-	else
-		sync_refuse(
-			sync,
-			(uint64_t)json_integer_value(json_object_get(p->doubtful_step, "line")),
-			"The list ends without a line break, so this entry may be cut off. If it "
-			"is whole, add a line break.");
+	if (!is_whole && sync->steps[SYNC_REMOVE].n > 0 && sync->entries.n > 0)
+		sync_refuse(sync, sync->last_line,
+			    "The list ends without a line break, so this entry may be cut off. If "
+			    "it is whole, add a line break.");
+	else if (p->last_step)
+		json_lines_add(&sync->steps[p->last_action], p->last_step);
 }
 
 static bool plan_rest(struct planning *p)
 {
-	struct sync *sync = p->sync;
-	bool ok = json_lines_rewind(&p->unlisted);
+	struct entry_index *index = &p->sync->index;
+	bool ok = plan_all_unlisted(p, &p->unlisted, ENTRIES_BY_NAME) &&
+		  plan_all_unlisted(p, &p->unnamed, ENTRIES_BY_CID);
 
-	for (uint64_t i = 0; ok && i < p->unlisted.n; i++) {
-		CLEANUP(json) json_t *removal = json_lines_next(&p->unlisted);
-
+	entry_index_sort(index, ENTRIES_AS_LISTED);
+	for (size_t i = 0; ok && i < index->n; i++) {
 		arena_reset(p->mem);
-		ok = removal && plan_unlisted(p, removal);
-	}
-	entry_index_keep_untaken(&sync->index);
-	for (size_t i = 0; ok && i < sync->index.n; i++) {
-		arena_reset(p->mem);
-		ok = plan_new(p, &sync->index.at[i]);
+		ok = plan_new(p, &index->at[i]);
 	}
 	if (ok)
-		settle_doubt(p);
+		judge_ending(p);
 	return ok;
+}
+
+/* Their follow or site decides when they go. */
+static enum exit_code read_versions(struct planning *p)
+{
+	CLEANUP(pages) struct pages pages = { .client = &p->sync->client, .path = "/v1/follows" };
+	const json_t *follow, *version;
+	size_t i, k;
+
+	while (pages_next(&pages)) {
+		json_array_foreach(json_object_get(pages.page, "follows"), i, follow)
+		{
+			json_array_foreach(json_object_get(follow, "versions"), k, version)
+			{
+				json_object_set_new(p->versions, member(p->mem, version, "id", ""),
+						    json_true());
+			}
+		}
+	}
+	return pages.code;
+}
+
+/* Forgets all that an earlier listing has led to, but for the ranks. */
+static enum exit_code compare_pins(struct planning *p)
+{
+	struct sync *sync = p->sync;
+	struct client *client = &sync->client;
+	enum exit_code code;
+
+	for (size_t i = 0; i < sync->index.n; i++)
+		sync->index.at[i].is_taken = false;
+	for (size_t i = 0; i < SYNC_ACTIONS; i++)
+		json_lines_clear(&sync->steps[i]);
+	json_lines_clear(&p->unlisted);
+	json_decref(p->last_step);
+	p->last_step = NULL;
+	p->last_is_unchanged = false;
+	sync->pins = sync->unchanged = sync->versions = sync->failed_pins = 0;
+	pin_watch_clear(sync->watch);
+	progress_start(&p->progress);
+	code = client_lines(client,
+			    arena_printf(client->in->mem, "/v1/pins?tag=%s",
+					 client_escape(client, sync->tag)),
+			    on_pin, p);
+	progress_clear(&p->progress);
+	return !code && p->has_failed ? EXIT_FAILED : code;
 }
 
 enum exit_code sync_plan(struct sync *sync)
 {
-	struct client *client = &sync->client;
 	CLEANUP(arena_free) struct arena *mem = arena_new();
-	struct planning p = { .sync = sync, .mem = mem };
-	enum exit_code code;
+	CLEANUP(json) json_t *versions = json_object();
+	struct planning p = { .sync = sync, .mem = mem, .versions = versions };
+	enum exit_code code = EXIT_FAILED;
 
-	if (!json_lines_open(&p.unlisted, client->in->mem))
-		return EXIT_FAILED;
-	progress_start(&p.progress);
-	code = client_lines(client,
-			    arena_printf(client->in->mem, "/v1/pins?tag=%s",
-					 client_escape(client, sync->tag)),
-			    on_pin, &p);
-	progress_clear(&p.progress);
-	if (!code && (p.has_failed || !plan_rest(&p)))
+	if (json_lines_open(&p.unlisted, mem) && json_lines_open(&p.unnamed, mem))
+		code = read_versions(&p);
+	if (!code)
+		code = compare_pins(&p);
+	if (!code && p.has_kept_weaker)
+		code = compare_pins(&p);
+	if (!code && !plan_rest(&p))
 		code = EXIT_FAILED;
-	json_decref(p.doubtful_step);
+	json_decref(p.last_step);
 	json_lines_close(&p.unlisted);
+	json_lines_close(&p.unnamed);
 	return code;
 }

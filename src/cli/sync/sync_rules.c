@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "model/time_text.h"
 #include "role/api/pin_json.h"
 #include "service/pins/pin_ask.h"
 
@@ -47,6 +48,15 @@ bool sync_entries_agree(const struct pin_ask *a, const struct pin_ask *b, struct
 		return false;
 	return (pin_ask_sets(a) | SETTING_NAME) == (pin_ask_sets(b) | SETTING_NAME) &&
 	       pin_ask_differences(a, &b->settings, mem) == 0;
+}
+
+uint64_t sync_rank(const struct pin_settings *pin)
+{
+	const int64_t end_us = pin->expires_at ? pin->expires_at : TIME_TEXT_END;
+	const uint8_t min = pin->rf_min == REPLICAS_EVERYWHERE ? UINT8_MAX : (uint8_t)pin->rf_min;
+	const uint8_t max = pin->rf_max == REPLICAS_EVERYWHERE ? UINT8_MAX : (uint8_t)pin->rf_max;
+
+	return (uint64_t)(end_us / US_PER_S) << 16 | (uint64_t)min << 8 | max;
 }
 
 bool sync_needs_force(struct sync_removal removal)

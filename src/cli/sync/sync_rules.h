@@ -23,6 +23,9 @@ unsigned sync_differences(const struct pin_ask *entry, const struct pin_settings
 /* Whether two checked entries with one CID and name ask for the same. */
 bool sync_entries_agree(const struct pin_ask *a, const struct pin_ask *b, struct arena *mem);
 
+/* Of several pins of one entry, the one with the highest rank stays: it lasts longest, and then has most copies. */
+uint64_t sync_rank(const struct pin_settings *pin);
+
 struct sync_removal {
 	uint64_t pins;     /* that have the tag */
 	uint64_t removals; /* planned */

@@ -69,6 +69,21 @@ static void entries_agree_only_in_everything(void **state UNUSED)
 			assert_int_equal(sync_entries_agree(&entries[i], &entries[k], mem), i == k);
 }
 
+static void a_pin_ranks_by_its_expiry_and_then_by_its_copies(void **state UNUSED)
+{
+	const struct pin_settings rising[] = {
+		{ .expires_at = NOW_US, .rf_min = 3, .rf_max = 3 },
+		{ .expires_at = NOW_US + US_PER_S, .rf_min = 1, .rf_max = 1 },
+		{ .rf_min = 1, .rf_max = 1 },
+		{ .rf_min = 1, .rf_max = 2 },
+		{ .rf_min = 2, .rf_max = 2 },
+		{ .rf_min = REPLICAS_EVERYWHERE, .rf_max = REPLICAS_EVERYWHERE },
+	};
+
+	for (size_t i = 1; i < ARRAY_LEN(rising); i++)
+		assert_true(sync_rank(&rising[i]) > sync_rank(&rising[i - 1]));
+}
+
 static void a_script_needs_force_to_remove_over_half(void **state UNUSED)
 {
 	struct sync_removal removal = { .pins = 4, .removals = 2, .has_yes = true };
@@ -87,6 +102,7 @@ int main(void)
 		cmocka_unit_test(a_ttl_is_renewed_after_a_hundredth_of_it),
 		cmocka_unit_test(only_the_settings_of_the_entry_are_compared),
 		cmocka_unit_test(entries_agree_only_in_everything),
+		cmocka_unit_test(a_pin_ranks_by_its_expiry_and_then_by_its_copies),
 		cmocka_unit_test(a_script_needs_force_to_remove_over_half),
 	};
 

@@ -173,7 +173,7 @@ class Sync(Base):
             out = subprocess.run(command, stdin=slave, env=env, capture_output=True, text=True, timeout=60)
             os.close(master)
             os.close(slave)
-            self.assertIn("Remove 2 of the 3 pins with the tag git? [y/N]", out.stderr)
+            self.assertIn("Remove 2 of 3 pins with the tag git? [y/N]", out.stderr)
             self.assertEqual(self.names(), left)
 
     def test_a_defective_list_removes_nothing(self):
@@ -203,6 +203,49 @@ class Sync(Base):
                 with self.subTest(text=text[:-cut]):
                     self.sync(text[:-cut], "--yes", "--force", code=1)
                     self.assertEqual(self.revisions(), before)
+
+    def test_a_table_that_ends_after_a_name_removes_nothing(self):
+        text = "cid,name,copies\n" + self.rows("a", "b", "c").replace("\n", ",1\n")
+        self.sync(text)
+        for end in ",b", ",b,":
+            self.assertIn("line break", self.sync(text[: text.index(end) + len(end)], "--yes", code=1).stderr)
+            self.assertEqual(self.names(), ["a", "b", "c"])
+
+    def test_a_renamed_entry_keeps_its_pin(self):
+        pin = self.p.pin(self.cid("a"), self.key, name="a", tags=["git"], gateway="off")
+        for name in "A", "":
+            [step] = self.steps(f"{self.cid('a')} {name}\n")
+            self.assertEqual((step["changes"], step["pin"]["id"], self.names()), (["name"], pin, [name]))
+            self.assertEqual(step["pin"]["meta"], {"pinfold.gateway": "off"})
+
+    def test_of_doubled_pins_the_one_that_lasts_longest_stays(self):
+        pins = [self.p.pin(self.cid("a"), self.key, name="a", tags=["git"], ttl=ttl) for ttl in ("1d", "9d", "1h")]
+        self.sync(self.rows("a"), "--priority", "1", "--yes", "--force")
+        self.assertEqual([(pin["id"], pin["priority"]) for pin in self.pins()], [(pins[1], 1)])
+
+    def test_a_version_of_a_site_belongs_to_no_list(self):
+        self.cli("pin", "add", self.cid("page"), "--wait")
+        site = self.p.ask("POST", "/v1/sites/lists", {"cid": self.cid("page")}, self.key)
+        self.assertLess(site.status, 300, site.body)
+        [version] = until(lambda: [pin for pin in self.pins() if pin.get("name") == "lists@1"], "the site has a version")
+        self.cli("pin", "update", version["id"], "--tag", "git")
+        self.assertIn("Left 1 version", self.sync(self.rows("a")).stderr)
+        self.cli("pin", "add", "-", stdin=f"{self.cid('page')} lists@1\n")
+        self.assertEqual(self.names(), ["", "a", "lists@1", "lists@1"])
+
+    def test_a_wait_includes_the_unchanged_pins(self):
+        self.node.fault("fail", on="pin/add")
+        self.addCleanup(self.node.fault, "none")
+        self.sync(self.rows("a"), "--wait", code=1)
+        self.assertIn("1 unchanged pin has failed", self.sync(self.rows("a"), "--wait", code=1).stderr)
+
+    def test_a_full_quota_names_the_way_out(self):
+        self.p.cli("owner", "set", self.owner, "--max-pins", "2")
+        self.sync(self.rows("a", "b"))
+        self.assertIn("without its new entries", self.sync(self.rows("a", "c"), "--yes", code=1).stderr)
+        self.sync(self.rows("a"), "--yes")
+        self.sync(self.rows("a", "c"))
+        self.assertEqual(self.names(), ["a", "c"])
 
     def test_a_whole_list_needs_no_last_line_break(self):
         self.sync(self.rows("a", "b").strip())
