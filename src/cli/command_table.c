@@ -27,6 +27,9 @@
 #define PIN_EXPIRES { "expires", "TIME", "Expiry time, such as 2027-01-31T12:00:00Z, or never." }
 #define PIN_GATEWAY \
 	{ "gateway", "on|off", "Whether the gateway may serve the pin. Default: the owner's." }
+#define PIN_ORIGIN             \
+	{ "origin", "ADDRESS", \
+	  "A node's multiaddr or a gateway's URL to fetch from; may be repeated." }
 #define PIN_SINCE                   \
 	{ "since", "TIME|DURATION", \
 	  "Only pins that ended since this time or within this duration, such as 2h." }
@@ -187,7 +190,7 @@ const struct command commands[] = {
 	{ "pin add", "CID... | -", "Pin one or more CIDs.",
 	  "With -, stdin is a list: CIDs or gateway URLs, CSV with a cid column, JSON, or the "
 	  "output of ipfs pin ls or ipfs-cluster-ctl pin ls. Options are defaults for entries that "
-	  "do not set them. Refused lines and skipped fields are reported on stderr. A warning is "
+	  "do not set them. An entry that equals one of your pins adds nothing. Refused lines and skipped fields are reported on stderr. A warning is "
 	  "printed if no node can meet the request.",
 	  cmd_pin_add, 1, MANY, TO_SERVER,
 	  .options = { PIN_NAME,
@@ -200,8 +203,7 @@ const struct command commands[] = {
 		       PIN_TTL,
 		       PIN_EXPIRES,
 		       PIN_GATEWAY,
-		       { "origin", "ADDRESS",
-			 "A node's multiaddr or a gateway's URL to fetch from; may be repeated." },
+		       PIN_ORIGIN,
 		       { "node", "PEERID", "Preferred node; may be repeated." },
 		       { "mode", "recursive|direct",
 			 "Pin the whole DAG, or only its root block. Default: recursive." },
@@ -225,8 +227,7 @@ const struct command commands[] = {
 		       PIN_TTL,
 		       PIN_EXPIRES,
 		       PIN_GATEWAY,
-		       { "origin", "ADDRESS",
-			 "A node's multiaddr or a gateway's URL to fetch from; may be repeated." },
+		       PIN_ORIGIN,
 		       LIST_ENCODING,
 		       { "dry-run", NULL, "Print the whole plan, and change nothing." },
 		       { "yes", NULL, "Remove pins without asking." },
@@ -343,8 +344,7 @@ const struct command commands[] = {
 		       PIN_TTL,
 		       PIN_EXPIRES,
 		       PIN_GATEWAY,
-		       { "origin", "ADDRESS",
-			 "A node's multiaddr or a gateway's URL to fetch from; may be repeated." },
+		       PIN_ORIGIN,
 		       { "node", "PEERID", "Preferred node; may be repeated." },
 		       { "mode", "recursive|direct",
 			 "Pin the whole DAG, or only its root block. Default: recursive." },

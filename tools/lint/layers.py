@@ -86,7 +86,8 @@ BELOW = {  # folder: what it may include besides itself
     "cli/load": VALUES,
     "cli": SERVER,
     "cli/migrate": f"{SERVER} migrate cli",
-    "cli/cmd": f"{SERVER} migrate cli cli/load cli/migrate",
+    "cli/sync": f"{SERVER} cli",
+    "cli/cmd": f"{SERVER} migrate cli cli/load cli/migrate cli/sync",
     "bin": "base cli",
 }
 # Only the folder of an interface and its back ends see the header that back ends implement.

@@ -8,10 +8,10 @@
 #include "base/clock.h"
 #include "cli/cmd/cmd_pin.h"
 #include "cli/cmd/cmd_recovery.h"
+#include "cli/cmd/pin_sync.h"
 #include "cli/commands.h"
 #include "cli/list_encoding.h"
 #include "cli/listing.h"
-#include "cli/sync/sync.h"
 #include "cli/sync/sync_rules.h"
 
 #define PIECE_ROWS 1000

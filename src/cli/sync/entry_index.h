@@ -35,6 +35,7 @@ struct entry_index {
 /* `cid` is binary. */
 struct entry_key entry_key_of(struct slice cid, struct slice name);
 
+/* Whether two keys are those of one CID and name. */
 bool entry_key_eq(const struct entry_key *a, const struct entry_key *b);
 
 /* The index must hold fewer than ENTRY_INDEX_MAX entries. */

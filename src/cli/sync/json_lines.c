@@ -1,4 +1,5 @@
-/* json_lines.c -- JSON lines in a temporary file. */
+#include "cli/sync/json_lines.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,7 +7,6 @@
 
 #include "base/alloc.h"
 #include "cli/scratch_dir.h"
-#include "cli/sync/sync.h"
 
 bool json_lines_open(struct json_lines *lines, struct arena *mem)
 {

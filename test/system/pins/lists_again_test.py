@@ -227,7 +227,7 @@ class Sync(Base):
         self.cli("pin", "add", self.cid("page"), "--wait")
         site = self.p.ask("POST", "/v1/sites/lists", {"cid": self.cid("page")}, self.key)
         self.assertLess(site.status, 300, site.body)
-        [version] = until(lambda: [pin for pin in self.pins() if pin.get("name") == "lists@1"], "the site has a version")
+        [version] = until(lambda: [pin for pin in self.pins() if pin.get("name") == "lists@1"], "it has a version")
         self.cli("pin", "update", version["id"], "--tag", "git")
         self.assertIn("Left 1 version", self.sync(self.rows("a")).stderr)
         self.cli("pin", "add", "-", stdin=f"{self.cid('page')} lists@1\n")

@@ -159,7 +159,8 @@ class Writers(Base):
         self.expect(self.only_pin(listed["cid"]), FIRST)
 
     def test_a_table_has_a_column_for_each_setting(self):
-        values = [json.dumps(value) if name == "meta" else ",".join(texts(name, value)) for name, value in FIRST.items()]
+        cells = {name: ",".join(texts(name, value)) for name, value in FIRST.items()}
+        values = {**cells, "meta": json.dumps(FIRST["meta"])}.values()
         for header in FIRST, map(flag_of, FIRST):
             cid, table = self.new_block(), io.StringIO()
             csv.writer(table).writerows([["cid", *header], [cid, *values]])
@@ -401,7 +402,11 @@ class Importers(Base):
 
     def test_an_entry_is_imported_as_pin_add_reads_it(self):
         by_flags = {flag_of(name): value for name, value in FIRST.items()}
-        for write in (lambda pin: self.p.cli("pin", "add", "-", stdin=json.dumps(pin))), self.migrate, self.store_import:
+
+        def add(pin):
+            self.p.cli("pin", "add", "-", stdin=json.dumps(pin))
+
+        for write in add, self.migrate, self.store_import:
             for settings in FIRST, by_flags:
                 cid = new_cid()
                 write({"cid": cid, **settings})

@@ -1,4 +1,4 @@
-/* sync_list.c -- reads and checks the list of `pin sync`. */
+/* pin_sync_list.c -- reads and checks the list of `pin sync`. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -7,7 +7,7 @@
 #include "cli/cmd/cmd_pin.h"
 #include "cli/list_notes.h"
 #include "cli/progress.h"
-#include "cli/sync/sync.h"
+#include "cli/cmd/pin_sync.h"
 #include "cli/sync/sync_rules.h"
 
 #define READ_SIZE (64 << 10)

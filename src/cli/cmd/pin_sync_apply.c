@@ -1,10 +1,10 @@
-/* sync_apply.c -- sends the steps of `pin sync` to the server. */
+/* pin_sync_apply.c -- sends the steps of `pin sync` to the server. */
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "cli/cmd/cmd_pin.h"
 #include "cli/progress.h"
-#include "cli/sync/sync.h"
+#include "cli/cmd/pin_sync.h"
 #include "json/json_reader.h"
 
 #define BATCH_STEPS 1000

@@ -1,9 +1,9 @@
-/* sync_plan.c -- compares the list with the pins, and writes the steps that make them match. */
+/* pin_sync_plan.c -- compares the list with the pins, and writes the steps that make them match. */
 #include <string.h>
 
 #include "cli/client_pages.h"
 #include "cli/progress.h"
-#include "cli/sync/sync.h"
+#include "cli/cmd/pin_sync.h"
 #include "cli/sync/sync_rules.h"
 #include "cli/table.h"
 #include "interop/settings_json.h"

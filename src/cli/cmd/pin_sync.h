@@ -1,5 +1,5 @@
 /*
- * sync.h -- the stages of `pin sync`: read the list, compare it with the pins, and carry out the plan.
+ * pin_sync.h -- the stages of `pin sync`: read the list, compare it with the pins, and carry out the plan.
  *
  * The entries and the steps of the plan are JSON lines in temporary files.  Memory holds only the index of the entries.
  */
@@ -7,16 +7,11 @@
 
 #include "cli/client.h"
 #include "cli/cmd/pin_watch.h"
-#include "cli/sync/entry_index.h"
+#include "cli/sync/json_lines.h"
 #include "interop/list_reader.h"
 #include "model/pin_options.h"
 
 enum sync_action { SYNC_ADD, SYNC_UPDATE, SYNC_REPLACE, SYNC_REMOVE, SYNC_ACTIONS };
-
-struct json_lines {
-	FILE *file;
-	uint64_t n, bytes;
-};
 
 struct sync {
 	struct client client;
@@ -41,24 +36,7 @@ struct sync {
 	struct pin_watch *watch;
 };
 
-/* ---- json_lines.c: each function that fails has printed why ---- */
-
-/* Opens an empty temporary file. */
-bool json_lines_open(struct json_lines *lines, struct arena *mem) MUST_CHECK;
-/* A zeroed one is fine. */
-void json_lines_close(struct json_lines *lines);
-/* Drops all lines. */
-void json_lines_clear(struct json_lines *lines);
-/* Appends a line.  A failure shows in json_lines_rewind(). */
-void json_lines_add(struct json_lines *lines, const json_t *value);
-/* Ends the writing, and starts reading at the first line. */
-bool json_lines_rewind(struct json_lines *lines) MUST_CHECK;
-/* A new reference to the next line, or NULL after a failure.  The caller counts the lines. */
-json_t *json_lines_next(struct json_lines *lines);
-/* The same for the line of an entry. */
-json_t *json_lines_at(const struct json_lines *lines, const struct indexed_entry *entry);
-
-/* ---- sync_list.c ---- */
+/* ---- pin_sync_list.c ---- */
 
 struct sync_entry {
 	json_t *request;
@@ -76,7 +54,7 @@ bool sync_load_entry(const struct sync *sync, const struct indexed_entry *indexe
 /* Prints and counts a refused entry. */
 void sync_refuse(struct sync *sync, uint64_t line, const char *why);
 
-/* ---- sync_plan.c ---- */
+/* ---- pin_sync_plan.c ---- */
 
 /* "add", "update", "replace" or "remove". */
 const char *sync_action_name(enum sync_action action);
@@ -84,7 +62,7 @@ const char *sync_action_name(enum sync_action action);
 /* Lists the pins that have the tag, and writes the steps. */
 enum exit_code sync_plan(struct sync *sync);
 
-/* ---- sync_apply.c ---- */
+/* ---- pin_sync_apply.c ---- */
 
 /* Carries out the steps of one action.  It fails only if it cannot go on; a refused step counts in `failed`. */
 enum exit_code sync_apply(struct sync *sync, enum sync_action action);
