@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "cli/cmd/cmd_pin.h"
-#include "cli/progress.h"
 #include "cli/cmd/pin_sync.h"
+#include "cli/progress.h"
 #include "json/json_reader.h"
 
 #define BATCH_STEPS 1000

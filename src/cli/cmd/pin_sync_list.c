@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "cli/cmd/cmd_pin.h"
+#include "cli/cmd/pin_sync.h"
 #include "cli/list_notes.h"
 #include "cli/progress.h"
-#include "cli/cmd/pin_sync.h"
 #include "cli/sync/sync_rules.h"
 
 #define READ_SIZE (64 << 10)

@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "cli/client_pages.h"
-#include "cli/progress.h"
 #include "cli/cmd/pin_sync.h"
+#include "cli/progress.h"
 #include "cli/sync/sync_rules.h"
 #include "cli/table.h"
 #include "interop/settings_json.h"
