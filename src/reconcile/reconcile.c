@@ -478,10 +478,10 @@ static bool other_mode(const struct step *s, const struct copy *c)
 		(!copy_settled(c) || (!s->view->restored && !is_one_block(s))));
 }
 
-/* The node has the DAG or is fetching it, and holds the root block, which is all that is wanted. */
+/* Only the root block is wanted.  The node has the DAG, holds the root while it fetches the DAG, or fails to fetch it. */
 static bool is_too_wide(const struct step *s, const struct copy *c)
 {
-	if (!copy_settled(c) && !copy_counts_for(c, PIN_DIRECT))
+	if (!copy_settled(c) && !copy_counts_for(c, PIN_DIRECT) && !copy_has_failed(c))
 		return false;
 	return c->mode > s->mode && other_mode(s, c);
 }

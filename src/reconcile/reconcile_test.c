@@ -102,6 +102,8 @@ static const struct situation requests[] = {
 	{ "direct again when the recursive one has ended", "1d 1e", "1 2", "1N", "=1" },
 	{ "a recursive pin is made direct when only a direct wish is left", "1d 1e", "1 2", "1P",
 	  "=1" },
+	{ "a kept copy stops fetching a DAG that has failed and that nobody wants", "2d:b 1e",
+	  "1:a 2:b", "1Es 2Pd", "=1 ?1" },
 	{ "the highest priority counts for what is queued", "1^2 1^7", "1 2", "1Q^2", "=1" },
 	{ "priority does not touch what is pinned", "1^2 1^7", "1 2", "1P^2", "" },
 	{ "an ended request asks for nothing", "2e", "1 2", "", "" },
