@@ -511,7 +511,8 @@ static void check_whole(struct sim *sim, const struct truth *t, const struct req
 	for (unsigned n = 0; n < SIM_NODES; n++) {
 		const struct kubo_pin *pin = fake_kubo_pin(sim->kubos, n, sim->texts[c]);
 
-		if (!pin || (pin->type != KUBO_RECURSIVE && !one_block))
+		if (!fake_kubo_holder(sim->kubos, n, sim->texts[c]) &&
+		    (!pin || (pin->type != KUBO_RECURSIVE && !one_block)))
 			continue;
 		whole += in_zone(n, zone_of(r)) && fake_kubo_has(sim->kubos, n, sim->texts[c]);
 	}

@@ -100,7 +100,7 @@ static bool shows_late_pin(struct sim_removal *removal, const struct copy *copy,
 	}
 	if (copy->state_gen == copy->gen && copy->gen > removal->begun_gen) {
 		removal->begun_gen = copy->gen;
-		removal->is_raced = false;
+		removal->is_raced = removal->is_undone = false;
 	}
 	if (!copy_settled(copy) || copy->gen <= removal->done_gen)
 		return false;
@@ -118,14 +118,22 @@ void sim_note_report(struct sim *sim, const struct bus_msg *report)
 	sim_check_limit_report(sim, report);
 	is_pinned = node < SIM_NODES && fake_kubo_pin(sim->kubos, node, sim->texts[c]);
 	if (shows_late_pin(&sim->removals[c][report->peer_no - 1], &report->copy, is_pinned))
-		sim->pinned_late[c] = true;
+		sim->pinned_late[c] = sim->removals[c][report->peer_no - 1].is_undone = true;
+}
+
+void sim_note_lost_report(struct sim *sim)
+{
+	for (unsigned c = 0; c < SIM_CIDS; c++)
+		for (unsigned n = 0; n < SIM_NODES; n++)
+			sim->late_pin_unheard[c] |= sim->removals[c][n].is_undone;
 }
 
 /* A delayed order can pin a copy again after its removal.  The record of that removal explains the pin,
- * unless a jump of the clock has aged it beyond planner.forget.  R17 then requires an entry. */
+ * unless a jump of the clock has aged it beyond planner.forget, or no planner hears of the old order.  R17 then
+ * requires an entry. */
 void sim_check_entries(struct sim *sim, const struct truth *t, unsigned c)
 {
-	if (sim->pinned_late[c] && sim->wall_high)
+	if (sim->late_pin_unheard[c] || (sim->pinned_late[c] && sim->wall_high))
 		return;
 	for (size_t i = 0; i < t->n && !sim_has_other_history(sim); i++)
 		if (request_is_entry(t->requests[i].request))

@@ -76,6 +76,8 @@ test('sim records a root whose order a rollback has lost', pinfold_sim, args: ['
   suite: ['sim', 'more'], timeout: 300)
 test('sim does not pin a removed root again for an old order', pinfold_sim, args: ['--seed', '8673'],
   suite: ['sim', 'more'], timeout: 300)
+test('sim narrows a failing copy that is kept for a direct pin', pinfold_sim, args: ['--seed', '2065'],
+  suite: ['sim', 'more'], timeout: 300)
 test('sim measures a node that a second worker fills too', pinfold_sim, args: ['--seed', '596'], suite: ['sim', 'more'],
   timeout: 300)
 test('sim restores', pinfold_sim, args: ['--restore', '--count', '3000', '--jobs', '2'], suite: 'soak',

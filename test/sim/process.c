@@ -82,6 +82,8 @@ static int64_t after_failure(struct role_fiber *rf, const struct err *err)
 	if (!rf->process->killed)
 		sim_trace(sim, "%s %u %s: %s", rf->process->kind, rf->process->number, rf->name,
 			  err->text);
+	if (strcmp(rf->name, "reports") == 0)
+		sim_note_lost_report(sim);
 	if (err->code == ERR_DENIED && sim->restore.phase >= RESTORED)
 		return sim->now + US_PER_S; /* a worker's number is outdated */
 	if (err->code != ERR_TIMEOUT && err->code != ERR_UNAVAILABLE && err->code != ERR_CANCELED)

@@ -228,7 +228,8 @@ struct sim_scenario;
 /* What workers have reported of the last removal of a copy. */
 struct sim_removal {
 	uint64_t begun_gen, done_gen;
-	bool is_raced; /* an older order was reported as pinned after it began */
+	bool is_raced;  /* an older order was reported as pinned after it began */
+	bool is_undone; /* that pin has outlasted it, and no further removal has begun */
 };
 
 struct sim {
@@ -279,9 +280,10 @@ struct sim {
 	int64_t read_whole_at[SIM_CIDS][SIM_NODES]; /* mono; 0: never */
 	uint64_t repair_op[SIM_CIDS][SIM_NODES];    /* the running export that fetches; 0: none */
 	struct sim_removal removals[SIM_CIDS][SIM_NODES];
-	bool pinned_late[SIM_CIDS]; /* after such a removal, for an earlier generation */
-	char violation[400];        /* the first promise that was broken; empty = none */
-	uint64_t steps, hash;       /* of the schedule, to compare runs */
+	bool pinned_late[SIM_CIDS];      /* after such a removal, for an earlier generation */
+	bool late_pin_unheard[SIM_CIDS]; /* the report of that pin may have been lost */
+	char violation[400];             /* the first promise that was broken; empty = none */
+	uint64_t steps, hash;            /* of the schedule, to compare runs */
 };
 
 /* A line of the story, when it is told; the first promise that was broken. */
@@ -364,6 +366,8 @@ bool sim_lost_after_confirmation(const struct sim *sim, unsigned c, unsigned nod
 void sim_read(struct sim *sim, unsigned node, const struct kubo_op *op, uint64_t id);
 void sim_read_done(struct sim *sim, unsigned node, uint64_t id);
 void sim_note_report(struct sim *sim, const struct bus_msg *report);
+/* The bus has dropped a report, or a server has failed to handle some. */
+void sim_note_lost_report(struct sim *sim);
 /* The node is about to unpin the wanted CID `c`. */
 void sim_check_whole(struct sim *sim, unsigned node, unsigned c);
 

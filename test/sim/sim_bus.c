@@ -161,6 +161,8 @@ static bool sim_publish(struct bus *bus, const struct bus_msg *msgs, size_t n, s
 			note_query(h, msgs[i].confirm.token);
 		if (!sim_chance(sim, sim->fault.drop))
 			send_encoded(h, &msgs[i]);
+		else if (msgs[i].topic == BUS_PIN_STATUS)
+			sim_note_lost_report(sim);
 		knock_takers(h->bus, &msgs[i]);
 	}
 	return pass(h, err);
