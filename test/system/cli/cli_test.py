@@ -198,7 +198,8 @@ class Usage(Case):
         check = script + '\nCOMP_WORDS=(pinfold pin ""); COMP_CWORD=2; _pinfold; echo "${COMPREPLY[@]}"'
         check += '\nCOMP_WORDS=(pinfold pin add --cop); COMP_CWORD=3; _pinfold; echo "${COMPREPLY[@]}"'
         out = subprocess.run(["bash"], input=check, capture_output=True, text=True, check=True).stdout
-        self.assertEqual(out.splitlines(), ["add ls get wait update retry verify refs replicate rm restore hand-back", "--copies"])
+        self.assertEqual(out.splitlines(),
+                         ["add sync ls get wait update retry verify refs replicate rm restore hand-back", "--copies"])
         for words, index, want in (("pin ls --status p", 4, "pinning pinned"), ("key create --scope ''", 4, "read write admin metrics worker none"),
                                    ("up --log-level w", 3, "warn"), ("doc ''", 2, "man metrics config"), ("completion z", 2, "zsh")):
             check = script + f'\nCOMP_WORDS=(pinfold {words}); COMP_CWORD={index}; _pinfold; echo "${{COMPREPLY[@]}}"'
