@@ -123,7 +123,7 @@ class Tasks(servers.Story):
             (1, "Removed 0 pins; 1000 may or may not have been removed."),
             (2, r"Removed \d+ pins; \d+ may or may not have been removed."),
         ):
-            self.add("cut", 1100 - len(self.tags("cut")), "old")
+            self.add("cut", 1100, "old")
             out = self.p.cli(*args, code=3, PINFOLD_SERVER=f"http://127.0.0.1:{LosesReply(self.p.port, calls).port}")
             self.assertRegex(out.stderr, f"{said}\nMore pins may match. Run the command again.\n$")
         self.p.cli(*args)
@@ -161,7 +161,7 @@ class Tasks(servers.Story):
         ):
             self.p.cli("pin", "rm", "--owner", "careful", *args, code=2, stdin=cid)
         self.assertEqual(self.tags("careful"), ["kept"])
-        self.add("careful", 1, "kept")
+        self.p.cli("pin", "add", cid, "--owner", "careful")
         self.assertIn("Removed 2 pins", self.p.cli("pin", "rm", "--owner", "careful", "--all", cid).stderr)
 
     def test_changes_are_reported_on_stderr(self) -> None:
