@@ -162,6 +162,8 @@ class SharedBlocks(servers.Story):
         p = self.serve()
         p.cli("node", "check", code=None)
         self.assertEqual([results(p, node)["block_store"]["result"] for node in self.nodes], ["ok", "ok"])
+        self.second.kill()  # a restart between two heartbeats would cause no check
+        until(lambda: [peer["up"] for peer in p.peers()] == [True, False], "the second node is down")
         node_faults.share_blocks(self.first, self.second)
         cid = self.second.add(b"of the second node")
         until(lambda: all("block_store" in failed(p, node) for node in self.nodes), "both nodes are named")
