@@ -152,7 +152,9 @@ class Sync(Base):
         self.node.fault("fail", on="pin/add")
         self.addCleanup(self.node.fault, "none")
         [step] = self.steps(f"{self.cid('v2')},site\n")
-        pin = self.p.ask("GET", f"/v1/pins/{step['pin']['id']}", key=self.key).json
+        path = f"/v1/pins/{step['pin']['id']}"
+        until(lambda: "kept" in self.p.ask("GET", path, key=self.key).json, "the planner has kept the old content")
+        pin = self.p.ask("GET", path, key=self.key).json
         self.assertEqual((pin["kept"]["cid"], pin["priority"], pin["tags"]), (self.cid("site"), 7, ["git"]))
 
     def test_a_removal_needs_consent(self):
