@@ -20,7 +20,7 @@ def live_fields(old, new, path):
     if "/peers" in path:
         return LIVE
     if "/follows" in path and "checked" in old and new.get("checked", "") > old["checked"]:
-        return {"checked", "error_detail"}  # its next check is due within a minute of the recording
+        return {"checked", "error", "error_detail"}  # its next check is due within a minute of the recording
     return {"delegates"}
 
 
