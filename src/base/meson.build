@@ -12,7 +12,7 @@ base = declare_dependency(
   include_directories: inc, dependencies: base_needs)
 
 foreach t : ['alloc', 'arena', 'backoff', 'buf', 'cache', 'counted', 'fair_lru', 'hex', 'jobs', 'leb128', 'log', 'loopback', 'map',
-             'metrics', 'overlap', 'percent', 'single_flight', 'size_text', 'text_input', 'thread_cache', 'wakeup', 'work_queue']
+             'metrics', 'nearest', 'overlap', 'percent', 'single_flight', 'size_text', 'text_input', 'thread_cache', 'wakeup', 'work_queue']
   test('base/' + t, executable('base_' + t + '_test', t + '_test.c', dependencies: [base, cmocka]),
     suite: 'unit')
 endforeach

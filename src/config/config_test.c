@@ -10,7 +10,6 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
-#include "base/nearest.h"
 #include "config/fixture_test.h"
 #include "config/option_value.h"
 
@@ -407,16 +406,6 @@ static void sizes_have_units(void **state UNUSED)
 	}
 }
 
-static void the_nearest_name_is_suggested_if_it_is_near(void **state UNUSED)
-{
-	static const char *const names[] = { "pin add", "pin ls", "peer ls", "status" };
-
-	assert_string_equal(nearest("pin lst", names, 4), "pin ls");
-	assert_string_equal(nearest("staus", names, 4), "status");
-	assert_string_equal(nearest("stauts", names, 4), "status");
-	assert_null(nearest("frobnicate", names, 4));
-}
-
 static void strangers_in_the_environment_are_told(void **state)
 {
 	struct fixture *f = *state;
@@ -503,7 +492,6 @@ int main(void)
 		TEST(what_is_insecure_is_told),
 		TEST(a_secret_file_with_several_lines_is_refused),
 		cmocka_unit_test(sizes_have_units),
-		cmocka_unit_test(the_nearest_name_is_suggested_if_it_is_near),
 		TEST(strangers_in_the_environment_are_told),
 	};
 	return cmocka_run_group_tests_name("bin/config", tests, NULL, NULL);
