@@ -30,6 +30,10 @@
 #define PIN_ORIGIN             \
 	{ "origin", "ADDRESS", \
 	  "A node's multiaddr or a gateway's URL to fetch from; may be repeated." }
+/* The settings of a new pin, other than its name and tags. */
+#define PIN_NEW_SETTINGS                                                                    \
+	PIN_META, PIN_REPLICAS, PIN_ZONE, PIN_PEER_TAG, PIN_PRIORITY, PIN_TTL, PIN_EXPIRES, \
+		PIN_GATEWAY, PIN_ORIGIN
 #define PIN_SINCE                   \
 	{ "since", "TIME|DURATION", \
 	  "Only pins that ended since this time or within this duration, such as 2h." }
@@ -195,15 +199,7 @@ const struct command commands[] = {
 	  cmd_pin_add, 1, MANY, TO_SERVER,
 	  .options = { PIN_NAME,
 		       PIN_TAG,
-		       PIN_META,
-		       PIN_REPLICAS,
-		       PIN_ZONE,
-		       PIN_PEER_TAG,
-		       PIN_PRIORITY,
-		       PIN_TTL,
-		       PIN_EXPIRES,
-		       PIN_GATEWAY,
-		       PIN_ORIGIN,
+		       PIN_NEW_SETTINGS,
 		       { "node", "PEERID", "Preferred node; may be repeated." },
 		       { "mode", "recursive|direct",
 			 "Pin the whole DAG, or only its root block. Default: recursive." },
@@ -219,15 +215,7 @@ const struct command commands[] = {
 	  "entry removes nothing.",
 	  cmd_pin_sync, 1, 1, TO_SERVER,
 	  .options = { { "tag", "TAG", "The tag of the list's pins. No pin without it is changed." },
-		       PIN_META,
-		       PIN_REPLICAS,
-		       PIN_ZONE,
-		       PIN_PEER_TAG,
-		       PIN_PRIORITY,
-		       PIN_TTL,
-		       PIN_EXPIRES,
-		       PIN_GATEWAY,
-		       PIN_ORIGIN,
+		       PIN_NEW_SETTINGS,
 		       LIST_ENCODING,
 		       { "dry-run", NULL, "Print the whole plan, and change nothing." },
 		       { "yes", NULL, "Remove pins without asking." },
@@ -336,15 +324,7 @@ const struct command commands[] = {
 		       { "max-size", "SIZE", "Skip versions that are larger, such as 500MiB. Default: unlimited." },
 		       { "name", "NAME", "Name of the pins. Default: the followed name." },
 		       PIN_TAG,
-		       PIN_META,
-		       PIN_REPLICAS,
-		       PIN_ZONE,
-		       PIN_PEER_TAG,
-		       PIN_PRIORITY,
-		       PIN_TTL,
-		       PIN_EXPIRES,
-		       PIN_GATEWAY,
-		       PIN_ORIGIN,
+		       PIN_NEW_SETTINGS,
 		       { "node", "PEERID", "Preferred node; may be repeated." },
 		       { "mode", "recursive|direct",
 			 "Pin the whole DAG, or only its root block. Default: recursive." },
